@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -37,7 +38,7 @@ const (
 // Free returns how many bytes new files can still use. That is 0 without free inodes, because each
 // file needs one.
 func (d *Dir) Free() (int64, error) {
-	if err := d.checkRoot(); err != nil {
+	if err := d.CheckRoot(); err != nil {
 		return 0, err
 	}
 
@@ -59,7 +60,7 @@ func (d *Dir) Free() (int64, error) {
 // syscall.EROFS if the file system is read-only. The kernel remounts it that way when the disk
 // fails.
 func (d *Dir) Writable() error {
-	if err := d.checkRoot(); err != nil {
+	if err := d.CheckRoot(); err != nil {
 		return err
 	}
 
@@ -88,13 +89,15 @@ func (d *Dir) checkSpace(size int64) error {
 // Watched checks a disk in the background and remembers the result, because a system call on a hung
 // disk does not return. It is safe for concurrent use.
 type Watched struct {
-	dir *Dir
+	dir       *Dir
+	hadFailed bool // only Probe uses it
 
-	mu         sync.Mutex // guards the result of the last probe
-	measuredAt time.Time
-	free       int64
-	freeErr    error // the disk is unusable
-	writeErr   error // the disk only serves reads
+	mu           sync.Mutex // guards the result of the last probe
+	probingSince time.Time  // zero between two probes
+	free         int64
+	freeErr      error // the disk is unusable
+	writeErr     error // the disk only serves reads
+	removeErr    error // it cannot even remove files
 }
 
 // NewWatched returns a Watched for dir. It blocks if the disk hangs.
@@ -110,8 +113,8 @@ func (w *Watched) Free() (int64, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	silence := time.Since(w.measuredAt)
-	if silence > probeInterval+hangTimeout {
+	silence := time.Since(w.probingSince)
+	if !w.probingSince.IsZero() && silence > hangTimeout {
 		return 0, fmt.Errorf("the disk has not responded for %v", silence.Round(time.Second))
 	}
 	return w.free, w.freeErr
@@ -133,35 +136,52 @@ func (w *Watched) Ready() error {
 	return w.dir.Failure()
 }
 
-// Watch probes the disk every second until ctx is done. It logs when the disk fails and when it
-// recovers.
+// CanRemove reports whether Dir.Writable succeeded at the last probe.
+func (w *Watched) CanRemove() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.removeErr == nil
+}
+
+// Watch probes the disk every second until ctx is done.
 func (w *Watched) Watch(ctx context.Context, log *slog.Logger) {
-	runUntilDone(ctx, func() {
-		hadFailed := false
+	RunUntilDone(ctx, func() {
 		for ctx.Err() == nil {
-			syncErr := w.dir.probe()
-			w.measure(syncErr)
-
-			err := w.dir.Failure()
-			hasFailed := err != nil
-			if hasFailed && !hadFailed {
-				log.Error("the disk has failed: check the kernel's log. It may still serve reads, "+
-					`so see "When fsync fails" in docs/operations.md before you replace it`, "error", err)
-			}
-			if hadFailed && !hasFailed {
-				log.Info("the disk works again")
-			}
-			hadFailed = hasFailed
-
+			w.Probe(log)
 			sleep(ctx, probeInterval)
 		}
 	})
 }
 
+// Probe probes the disk once, and blocks if it hangs. It logs when the disk fails and when it
+// recovers. Only one goroutine at a time may call it.
+func (w *Watched) Probe(log *slog.Logger) {
+	w.mu.Lock()
+	w.probingSince = time.Now()
+	w.mu.Unlock()
+
+	syncErr := w.dir.probe()
+	w.measure(syncErr)
+
+	err := w.dir.Failure()
+	hasFailed := err != nil
+	if hasFailed && !w.hadFailed {
+		log.Error("the disk has failed: check the kernel's log. It may still serve reads, "+
+			`so see "When fsync fails" in docs/operations.md before you replace it`, "error", err)
+	}
+	if w.hadFailed && !hasFailed {
+		log.Info("the disk works again")
+	}
+	w.hadFailed = hasFailed
+}
+
 // measure records the state of the disk. syncErr is the result of the probe's fsync.
 func (w *Watched) measure(syncErr error) {
 	free, freeErr := w.dir.Free()
-	writeErr := w.whyNotWritable(syncErr)
+	removeErr := w.dir.Writable()
+
+	// Some disks say only in an fsync that they are full or read-only.
+	writeErr := cmp.Or(removeErr, w.dir.Failure(), syncErr)
 	if writeErr != nil {
 		free = 0 // keeps API services from choosing this disk
 	}
@@ -169,27 +189,17 @@ func (w *Watched) measure(syncErr error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	w.measuredAt = time.Now()
+	w.probingSince = time.Time{}
 	w.free = free
 	w.freeErr = freeErr
 	w.writeErr = writeErr
-}
-
-// whyNotWritable returns why the disk takes no new files, or nil if it does.
-func (w *Watched) whyNotWritable(syncErr error) error {
-	if err := w.dir.Writable(); err != nil {
-		return err
-	}
-	if err := w.dir.Failure(); err != nil {
-		return err
-	}
-	return syncErr // some disks say only in an fsync that they are full or read-only
+	w.removeErr = removeErr
 }
 
 // Follow calls changed whenever files may have been added or removed, and when a missing root is
 // back. If changed fails, Follow calls it again. It returns when ctx is done.
 func (w *Watched) Follow(ctx context.Context, changed func() error) {
-	runUntilDone(ctx, func() {
+	RunUntilDone(ctx, func() {
 		var reported time.Time
 		for ctx.Err() == nil {
 			start := time.Now()
@@ -207,7 +217,7 @@ func (w *Watched) reportChange(reported time.Time, changed func() error) time.Ti
 	if err != nil {
 		return time.Time{}
 	}
-	if err := w.dir.checkRoot(); err != nil {
+	if err := w.dir.CheckRoot(); err != nil {
 		return time.Time{}
 	}
 
@@ -225,13 +235,18 @@ func (w *Watched) reportChange(reported time.Time, changed func() error) time.Ti
 	return modified
 }
 
-// sleepAfterListing sleeps much longer than listing the files took, to leave the disk to clients.
-func sleepAfterListing(ctx context.Context, took time.Duration) {
-	sleep(ctx, max(probeInterval, followShare*took))
+// PauseAfterListing returns a much longer time than listing the files took, to leave the disk to
+// clients.
+func PauseAfterListing(took time.Duration) time.Duration {
+	return followShare * took
 }
 
-// runUntilDone runs work, and returns when ctx is done, even if work hangs on a dead disk.
-func runUntilDone(ctx context.Context, work func()) {
+func sleepAfterListing(ctx context.Context, took time.Duration) {
+	sleep(ctx, max(probeInterval, PauseAfterListing(took)))
+}
+
+// RunUntilDone runs work, and returns when ctx is done, even if work hangs on a dead disk.
+func RunUntilDone(ctx context.Context, work func()) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

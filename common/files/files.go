@@ -223,7 +223,7 @@ func (d *Dir) eachNameIn(path string, do func(name string) error) error {
 	for {
 		names, err := dir.Readdirnames(namesPerRead)
 		if err == io.EOF {
-			return d.checkRoot() // if the root has disappeared, we may have missed some names
+			return d.CheckRoot() // if the root has disappeared, we may have missed some names
 		}
 		if err != nil {
 			return err
@@ -254,7 +254,7 @@ func (d *Dir) Remove(name string) (int64, error) {
 // Write durably stores a small file at any path on the same file system. It works even if Create
 // returns ENOSPC, because it may use the space that Create leaves free.
 func (d *Dir) Write(path string, content []byte) error {
-	if err := d.checkRoot(); err != nil {
+	if err := d.CheckRoot(); err != nil {
 		return err
 	}
 

@@ -226,7 +226,7 @@ func (d *Dir) Partitions() ([]string, error) {
 		}
 	}
 
-	if err := d.checkRoot(); err != nil {
+	if err := d.CheckRoot(); err != nil {
 		return nil, err
 	}
 	return partitions, nil
@@ -315,26 +315,40 @@ func (d *Dir) checkPartitionsWritable() error {
 // At first that is every partition. If changed fails, it is called again. FollowPartitions returns
 // when ctx is done.
 func (w *Watched) FollowPartitions(ctx context.Context, changed func(partition string) error) {
-	runUntilDone(ctx, func() {
-		var reported map[string]time.Time // modification times, by path
+	RunUntilDone(ctx, func() {
+		follower := Follower{Dir: w.dir, Changed: changed}
 		for ctx.Err() == nil {
-			start := time.Now()
-
-			// After an error, partitions are missing from next, so the next round reports them.
-			next := map[string]time.Time{}
-			_ = w.dir.eachPartition(func(path string) error {
-				next[path] = reportPartitionChange(path, reported[path], changed)
-				return ctx.Err()
-			})
-			took := time.Since(start)
-			if reported == nil {
-				took = 0 // with cold caches, the first round would earn a pause of many hours
-			}
-			reported = next
-
+			took := follower.Report(ctx)
 			sleepAfterListing(ctx, took)
 		}
 	})
+}
+
+// Follower makes the rounds of FollowPartitions. It is not safe for concurrent use.
+type Follower struct {
+	Dir     *Dir
+	Changed func(partition string) error
+
+	reported map[string]time.Time // modification times, by path
+}
+
+// Report makes one round, and returns how long that took. For the first round it returns 0: with
+// cold caches, that would earn a pause of many hours.
+func (f *Follower) Report(ctx context.Context) (took time.Duration) {
+	start := time.Now()
+
+	// After an error, partitions are missing from next, so the next round reports them.
+	next := map[string]time.Time{}
+	_ = f.Dir.eachPartition(func(path string) error {
+		next[path] = reportPartitionChange(path, f.reported[path], f.Changed)
+		return ctx.Err()
+	})
+
+	if f.reported != nil {
+		took = time.Since(start)
+	}
+	f.reported = next
+	return took
 }
 
 // reportPartitionChange calls changed, unless the partition at path still has the modification time

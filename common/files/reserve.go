@@ -14,7 +14,7 @@ const (
 // CreateInReserve is like Create, but the file may use three quarters of the space and inodes that
 // Create leaves free.
 func (d *Dir) CreateInReserve(size int64) (*Temp, error) {
-	if err := d.checkRoot(); err != nil {
+	if err := d.CheckRoot(); err != nil {
 		return d.Create(size) // returns the reason
 	}
 

@@ -122,8 +122,8 @@ func checkSameFileSystem(a, b string) error {
 	return nil
 }
 
-// checkRoot returns ErrGone if the root has disappeared since Open.
-func (d *Dir) checkRoot() error {
+// CheckRoot returns ErrGone if the root has disappeared since Open.
+func (d *Dir) CheckRoot() error {
 	ourLock, err := d.lock.Stat()
 	if err != nil {
 		return err
@@ -149,7 +149,7 @@ func (d *Dir) explainMissing(err error) error {
 		return err
 	}
 
-	if rootErr := d.checkRoot(); rootErr != nil {
+	if rootErr := d.CheckRoot(); rootErr != nil {
 		return rootErr
 	}
 	return err

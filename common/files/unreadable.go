@@ -1,20 +1,15 @@
 package files
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 )
 
 // Until chapter 11, a partition that cannot be read makes its whole disk unusable. Chapter 12 finds
 // such partitions with the functions in this file, and goes on without them.
-
-// maxRepeatPause limits the pause of Repeat. A bad sector can delay a read by half a minute.
-const maxRepeatPause = time.Minute
 
 // ErrUnreadable marks an error that concerns only one partition.
 var ErrUnreadable = errors.New("the partition cannot be read")
@@ -30,7 +25,7 @@ func (d *Dir) AllPartitions() ([]string, error) {
 		}
 	}
 
-	if err := d.checkRoot(); err != nil {
+	if err := d.CheckRoot(); err != nil {
 		return nil, err
 	}
 	return partitions, nil
@@ -43,7 +38,7 @@ func (d *Dir) CheckPartition(partition string) error {
 		return nil
 	}
 
-	if rootErr := d.checkRoot(); rootErr != nil {
+	if rootErr := d.CheckRoot(); rootErr != nil {
 		return rootErr
 	}
 	return err
@@ -88,18 +83,4 @@ func (d *Dir) SetSkipped(partition string, skipped bool) {
 func (d *Dir) UseExistingPartitions() error {
 	d.partitioned = true
 	return d.syncMoves()
-}
-
-// Repeat calls check every second, or less often if that takes long. It returns when ctx is done,
-// even if check hangs on a dead disk.
-func Repeat(ctx context.Context, check func()) {
-	runUntilDone(ctx, func() {
-		for ctx.Err() == nil {
-			start := time.Now()
-			check()
-
-			took := min(time.Since(start), maxRepeatPause/followShare)
-			sleepAfterListing(ctx, took)
-		}
-	})
 }

@@ -13,6 +13,7 @@ import (
 	"gostore/chapter12/dataservice/maintenance"
 	"gostore/chapter12/dataservice/objects"
 	"gostore/chapter12/dataservice/owner"
+	"gostore/chapter12/dataservice/probe"
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/temp"
 	"gostore/chapter12/expiry"
@@ -91,16 +92,24 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 	fileStore.Log = log.With("address", cfg.advertised)
+	fileStore.WarnIfUnlisted()
 	fileStore.Retired = cfg.weight == 0
 	fileStore.Reserve = cfg.reserve
 	uploads := temp.NewUploads(fileStore)
 
-	disk := files.NewWatched(dir)
+	disk := probe.NewDisk(cfg.root, dir, fileStore, log)
 	freeForClients := func() (int64, error) {
 		free, err := disk.Free()
 		return fileStore.Available(free, store.NoReserve), err
 	}
 	stats.DiskFree(freeForClients)
+
+	freeIfPresent := func() (int64, error) {
+		if err := disk.CheckPresent(); err != nil {
+			return 0, err
+		}
+		return freeForClients()
+	}
 
 	// The guard refuses requests of other stores, and detects a running copy of this disk.
 	diskGuard := guard.New(broker, cfg.advertised, cfg.root, dir, log).With(ownership)
@@ -119,7 +128,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 
 	rollCalls := heartbeat.RollCalls(broker)
-	locate.Answer(broker, cfg.advertised, fileStore, log)
+	locate.Answer(broker, cfg.advertised, disk, log)
 
 	listener, err := cfg.address.Listen(cfg.certs.Mutual)
 	if err != nil {
@@ -140,22 +149,24 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer workers.Stop()
 	workers.Go(func(ctx context.Context) {
 		diskGuard.Await(ctx) // waits until the guard has found no copy
-		heartbeat.Announce(ctx, broker, cfg.advertised, describe, freeForClients, rollCalls)
+		files.RunUntilDone(ctx, func() {
+			heartbeat.Announce(ctx, broker, cfg.advertised, describe, freeIfPresent, rollCalls)
+		})
 	})
-	workers.Go(func(ctx context.Context) { disk.Watch(ctx, log) })
-	workers.Go(func(ctx context.Context) { disk.FollowPartitions(ctx, fileStore.Refresh) }) // fills the index
-	workers.Go(fileStore.WatchPartitions)
+	workers.Go(disk.Run)
 	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
 	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, fileStore, cfg.orphanAge, log) })
+
 	workers.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, cfg.advertised, cfg.certs) })
 
+	onShards := disk.InUse(maintenance.Handler(fileStore, cfg.advertised, log))
 	routes := httpd.Routes{
-		"objects": objects.Handler(fileStore),
-		"temp":    temp.Handler(uploads),
-		"locate":  locate.Handler(cfg.advertised, fileStore),
+		"objects": disk.InUse(objects.Handler(fileStore)),
+		"temp":    disk.InUse(temp.Handler(uploads)),
+		"locate":  locate.Handler(cfg.advertised, disk),
 		"healthz": httpd.Health(disk.Ready, broker.Ready, diskGuard.Ready),
 
-		"maintenance": maintenance.Handler(fileStore, cfg.advertised, log),
+		"maintenance": maintenance.WithStatus(onShards, fileStore, disk),
 		"counter":     httpd.Routine(counterHandler, http.MethodGet, http.MethodPatch),
 		"used":        httpd.Routine(maintenance.Used(cfg.root), http.MethodGet),
 		"pointer":     httpd.Routine(maintenance.Pointer(cfg.root, dir), http.MethodGet),

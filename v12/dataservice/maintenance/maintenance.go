@@ -2,7 +2,6 @@
 // and removes those that the program has found to be unneeded, unless they have been used since.
 // API services also lease shards here, which protects them from removal for a while.
 //
-//	GET    /maintenance/clock                            returns the time
 //	GET    /maintenance/?after=TEXT                      lists all shards after TEXT, sorted, one name per line
 //	GET    /maintenance/?after=TEXT&progress             the same, with empty lines while the disk is being read
 //	GET    /maintenance/?after=TEXT&unreadable           the same, with a line for each unreadable partition
@@ -14,8 +13,7 @@
 //
 // The header Bytes is the number of bytes read or removed. The header Encoding identifies how a
 // shard's blob was compressed, and is missing if the shard is corrupt. The header Leased says for
-// how long the listed shards are leased. The header Unreadable, which comes with the time, has the
-// partitions that are known to be unreadable.
+// how long the listed shards are leased.
 package maintenance
 
 import (
@@ -52,7 +50,7 @@ type handler struct {
 	log     *slog.Logger
 }
 
-// Handler serves /maintenance/.
+// Handler serves /maintenance/, except for the path of WithStatus.
 func Handler(store *store.Store, address string, log *slog.Logger) http.Handler {
 	h := &handler{store: store, address: address, log: log}
 	return httpd.Methods{
@@ -65,10 +63,6 @@ func Handler(store *store.Store, address string, log *slog.Logger) http.Handler 
 
 func (h *handler) get(w http.ResponseWriter, r *http.Request) error {
 	switch {
-	case r.URL.Path == "/maintenance/clock":
-		w.Header().Set("Unreadable", strings.Join(h.store.Unreadable(), " "))
-		_, err := io.WriteString(w, h.store.Clock())
-		return err
 	case r.URL.Path == "/maintenance/":
 		httpd.MarkRoutine(w, http.StatusOK)
 		return h.list(w, r)

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -48,22 +47,28 @@ func (s *Store) RefuseIfUnreadable(name string) error {
 	return nil
 }
 
-// WatchPartitions notices partitions that can no longer be opened, and unreadable ones that work
-// again, until ctx is done.
-func (s *Store) WatchPartitions(ctx context.Context) {
+// CheckPartitions notices partitions that can no longer be opened, and unreadable ones that work
+// again. It returns files.ErrUnreadable while there are any.
+func (s *Store) CheckPartitions() error {
+	if _, err := s.findUnreadable(); err != nil {
+		return err // the whole disk is gone
+	}
+	for _, partition := range s.Unreadable() {
+		s.retry(partition)
+	}
+
+	if len(s.Unreadable()) > 0 {
+		return files.ErrUnreadable
+	}
+	return nil
+}
+
+// WarnIfUnlisted logs if Open could not list objects/ itself.
+func (s *Store) WarnIfUnlisted() {
 	if s.objectsErr != nil {
 		s.Log.Warn("cannot list objects/, so only its partitions are used: check the kernel's log",
 			"error", s.objectsErr)
 	}
-
-	files.Repeat(ctx, func() {
-		if _, err := s.findUnreadable(); err != nil {
-			return // the whole disk is gone, which its health check reports
-		}
-		for _, partition := range s.Unreadable() {
-			s.retry(partition)
-		}
-	})
 }
 
 // findUnreadable marks the partitions that cannot be opened. It returns all partitions.

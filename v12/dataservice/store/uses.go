@@ -202,6 +202,11 @@ func (s *Store) MayRemove(name string) error {
 	return s.uses.checkUnused(name, s.Clock())
 }
 
+// IsStarting reports whether the start of the data service still protects all shards.
+func (s *Store) IsStarting() bool {
+	return time.Since(s.uses.start) <= s.uses.age
+}
+
 // SweepQuarantine removes files that were quarantined (set aside as corrupt) before the given time,
 // and returns their names.
 func (s *Store) SweepQuarantine(before time.Time) ([]string, error) {

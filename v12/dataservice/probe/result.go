@@ -1,0 +1,87 @@
+package probe
+
+import (
+	"context"
+	"fmt"
+	"syscall"
+	"time"
+
+	"gostore/chapter12/dataservice/store"
+)
+
+// Result is what the last probe has found. Sizes are in bytes.
+type Result struct {
+	Age            time.Duration `json:"age"`  // since the probe began
+	Used           int64         `json:"used"` // of the whole file system
+	Free           int64         `json:"free"` // for clients
+	FreeForRepairs int64         `json:"freeForRepairs"`
+	CanDelete      bool          `json:"canDelete"` // shards that are not in use
+}
+
+// probed is what files.Watched does not remember of a probe.
+type probed struct {
+	began     time.Time
+	usedBytes int64
+}
+
+func (d *Disk) noteProbe(began time.Time) {
+	usedBytes, _ := UsedBytes(d.root) // 0 if the root is gone, which Free reports
+	d.lastProbe.Store(&probed{began: began, usedBytes: usedBytes})
+}
+
+// Result returns the result of the last probe. It does not wait for the disk.
+func (d *Disk) Result() Result {
+	last := d.lastProbe.Load()
+	free, _ := d.Free() // 0 after an error
+
+	return Result{
+		Age:            time.Since(last.began),
+		Used:           last.usedBytes,
+		Free:           d.shards.Available(free, store.NoReserve),
+		FreeForRepairs: d.shards.Available(free, store.HalfReserve),
+		CanDelete:      d.watched.CanRemove() && !d.shards.IsStarting(),
+	}
+}
+
+// Refresh probes the disk, and checks its partitions. It returns when that is done, or ctx is.
+func (d *Disk) Refresh(ctx context.Context) {
+	d.partitions.Refresh(ctx, interval)
+	_ = d.health.Await(ctx, 0) // Result has the outcome
+}
+
+// Free returns how many bytes were free at the last probe, or an error if the disk does not respond.
+func (d *Disk) Free() (int64, error) {
+	return d.watched.Free()
+}
+
+// CheckPresent returns an error if the root of an idle disk has disappeared. Unlike a probe, that
+// costs next to nothing. It blocks if the disk hangs.
+func (d *Disk) CheckPresent() error {
+	if time.Since(d.lastProbe.Load().began) < interval || d.users.Load() > 0 {
+		return nil // the probes notice that
+	}
+	return d.dir.CheckRoot()
+}
+
+// Ready is for a health check. It probes the disk, unless that has just happened, and returns an error
+// if the disk does not take new files.
+func (d *Disk) Ready() error {
+	ctx, cancel := context.WithTimeout(context.Background(), hangTimeout)
+	defer cancel()
+
+	if d.watched.Ready() == nil && d.users.Load() == 0 { // otherwise it is probed every second
+		d.health.Refresh(ctx, interval)
+	}
+	return d.watched.Ready()
+}
+
+// UsedBytes returns the bytes in use on the file system of root, like df.
+func UsedBytes(root string) (int64, error) {
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(root, &disk); err != nil {
+		return 0, fmt.Errorf("statfs %s: %w", root, err)
+	}
+
+	usedBlocks := disk.Blocks - disk.Bfree
+	return int64(usedBlocks) * int64(disk.Bsize), nil //nolint:unconvert // the types differ between systems
+}
