@@ -69,6 +69,17 @@ linters:
               desc: only the API service's package main imports it; use package buckets
             - pkg: gostore/chapter12/apiservice/s3
               desc: only the API service's package app imports it; use package buckets
+        # Maintenance uses packages of the API service, never the other way round. The other packages of the chapter
+        # are listed too, because the API service imports them.
+        apiservice:
+          files:
+            - "${base-path}/v12/**.go"
+            - "!${base-path}/v12/maintenance/**.go"
+            - "!${base-path}/v12/admin/**.go"
+            - "!${base-path}/v12/chapter_test.go"
+          deny:
+            - pkg: gostore/chapter12/maintenance
+              desc: only maintenance and admin import it
         # A chapter stands alone: it has its own copy of what it took from the one before.
         chapter1:
           list-mode: lax

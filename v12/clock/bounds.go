@@ -21,7 +21,7 @@ var errDisputed = httpd.Unavailable("the clocks of the store's machines disagree
 // AtLeast returns a time that has certainly come, or the zero time unless most data services confirm
 // our clock. It waits like OwnOffset.
 func (w *Watcher) AtLeast() time.Time {
-	comparison := w.current().Comparison
+	comparison := w.current(maxAge).Comparison
 	now := time.Now()
 	return earlier(comparison.AtLeast(now), w.Steady.At(now))
 }
@@ -29,7 +29,7 @@ func (w *Watcher) AtLeast() time.Time {
 // AtMost returns a time that has not passed yet. The error is a 503 if the clocks disagree, and no
 // majority says that ours is right. It waits like OwnOffset.
 func (w *Watcher) AtMost() (time.Time, error) {
-	comparison := w.current().Comparison
+	comparison := w.current(maxAge).Comparison
 	now := time.Now()
 
 	bound, err := comparison.AtMost(now)

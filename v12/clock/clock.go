@@ -1,6 +1,15 @@
 // Package clock notices a wrong wall clock, in two ways. A Comparison finds a clock that differs
 // from those of the data services. Steady finds one that has jumped ahead, even if they all run on
 // this machine and have jumped with it.
+//
+// Which clock to use for what:
+//
+//   - How long something has taken in this process: time.Since, which uses the monotonic clock.
+//   - The time to store with a version or an upload: time.Now, after Watcher.Check.
+//   - Whether a stored time is old, so that something expires: Steady.Now. Before anything is removed
+//     for its age, a new Comparison must confirm our clock.
+//   - Whether a lock has ended: Watcher.AtLeast. When one begins: Watcher.AtMost.
+//   - Whether a shard is in use: no wall clock, but the monotonic one of its data service.
 package clock
 
 import (
@@ -8,9 +17,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/apiservice/placement"
 )
 
 const (
@@ -56,27 +66,71 @@ type Comparison struct {
 	Began   time.Time
 	Offsets map[string]Offset // from our clock, by address; only of those that have responded
 	Voters  int               // how many data services there are, including the silent ones
+
+	numAsked int
 }
 
-// Compare asks the data services at addresses for their time.
-func Compare(ctx context.Context, addresses []string, date DateFunc) Comparison {
-	began := time.Now()
+// DataServices is implemented by members.Members.
+type DataServices interface {
+	Live() ([]string, error)
+	Map() *placement.Map
+}
 
-	offsets := task.FanOut(addresses, func(address string) (Offset, error) {
-		theirs, err := date(ctx, address)
-		if err != nil {
-			return 0, err
-		}
+// Compare asks the live data services for their time. Members that are down count as voters too, or
+// silence could turn a minority into a majority.
+func Compare(ctx context.Context, dataServices DataServices, date DateFunc) Comparison {
+	return compareUntil(ctx, dataServices, date, func() {})
+}
 
-		// Use the wall clock, so that a jump of ours discards the response too.
-		delay := time.Since(began.Round(0))
-		if delay.Abs() > maxDelay {
-			return 0, fmt.Errorf("the response has taken %v", delay)
-		}
-		return Offset(theirs.Sub(began)), nil
-	})
+// compareUntil is Compare. It calls confirmed as soon as a majority has confirmed our clock, and again
+// for each later response, so that the caller can stop waiting for the others.
+func compareUntil(ctx context.Context, dataServices DataServices, date DateFunc, confirmed func()) Comparison {
+	addresses, _ := dataServices.Live() // an incomplete list will do
+	members := dataServices.Map().Members()
 
-	return Comparison{Began: began, Offsets: offsets, Voters: len(addresses)}
+	c := Comparison{
+		Began:    time.Now(),
+		Offsets:  map[string]Offset{},
+		Voters:   max(len(addresses), len(members)),
+		numAsked: len(addresses),
+	}
+
+	var mu sync.Mutex // guards c.Offsets
+	var requests sync.WaitGroup
+	for _, address := range addresses {
+		requests.Go(func() {
+			offset, err := offsetOf(ctx, address, date, c.Began)
+			if err != nil {
+				return
+			}
+
+			mu.Lock()
+			defer mu.Unlock()
+
+			c.Offsets[address] = offset
+			if c.IsConfirmed() {
+				confirmed()
+			}
+		})
+	}
+	requests.Wait()
+
+	return c
+}
+
+// offsetOf returns how far the clock of a data service is ahead of ours, which has shown began.
+func offsetOf(ctx context.Context, address string, date DateFunc, began time.Time) (Offset, error) {
+	theirs, err := date(ctx, address)
+	if err != nil {
+		return 0, err
+	}
+
+	// Use the wall clock, so that a jump of ours discards the response too.
+	delay := time.Since(began.Round(0))
+	if delay.Abs() > maxDelay {
+		return 0, fmt.Errorf("the response has taken %v", delay)
+	}
+	return Offset(theirs.Sub(began)), nil
 }
 
 // Majority returns how many data services must agree to decide what time it is.

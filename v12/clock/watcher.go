@@ -2,41 +2,42 @@ package clock
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"gostore/chapter12/apiservice/placement"
-	"gostore/chapter12/chansync"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/fresh"
 	"gostore/common/httpd"
 )
 
 const (
-	// interval is the pause between two comparisons.
-	interval = 2 * time.Second
+	// maxAge is how long a comparison counts.
+	maxAge = 2 * time.Second
 	// timeout is how long a comparison waits for the data services.
 	timeout = 2 * time.Second
 )
 
-// dataServices is implemented by members.Members.
-type dataServices interface {
-	Live() ([]string, error)
-	Map() *placement.Map
-}
+var errUnconfirmed = errors.New("too few data services confirm the time")
 
-// Watcher keeps comparing this machine's clock with those of the data services. It is safe for
-// concurrent use.
+// Watcher compares this machine's clock with those of the data services, whenever the last
+// comparison is too old. It is safe for concurrent use.
 type Watcher struct {
 	Steady *Steady
 
-	dataServices dataServices
+	// Grace is how long a comparison waits for the other data services, once a majority has confirmed
+	// our clock. Lower it before Run if requests wait for comparisons.
+	Grace time.Duration
+
+	dataServices DataServices
 	date         DateFunc
 	log          *slog.Logger
 
-	comparing chansync.Mutex // one comparison at a time
-	latest    atomic.Pointer[result]
-	answered  atomic.Pointer[Comparison] // the latest one in which most data services have responded
+	check    *fresh.Check
+	compared fresh.Signal
+	latest   atomic.Pointer[result]
+	answered atomic.Pointer[Comparison] // the latest one in which most data services have responded
 }
 
 // result is a comparison with its OwnOffset, so that requests need not compute that.
@@ -44,66 +45,68 @@ type result struct {
 	Comparison
 	ownOffset Offset
 	isDecided bool // a majority has confirmed or contradicted our clock
-	numAsked  int
 }
 
-// NewWatcher returns a watcher that has not compared the clocks yet.
-func NewWatcher(dataServices dataServices, date DateFunc, log *slog.Logger) *Watcher {
-	return &Watcher{Steady: NewSteady(), dataServices: dataServices, date: date, log: log}
+// NewWatcher returns a watcher that has not compared the clocks yet. The methods that wait for a
+// comparison need Run.
+func NewWatcher(dataServices DataServices, date DateFunc, log *slog.Logger) *Watcher {
+	w := &Watcher{Steady: NewSteady(), Grace: timeout, dataServices: dataServices, date: date, log: log}
+	w.check = fresh.NewCheck(w.compare, maxAge)
+	w.latest.Store(&result{})
+	return w
 }
 
-// Run compares the clocks every few seconds, until ctx is done.
+// Run makes the comparisons, until ctx is done.
 func (w *Watcher) Run(ctx context.Context) {
-	for ctx.Err() == nil {
-		w.Refresh(ctx)
-		task.Sleep(ctx, interval)
+	w.check.Run(ctx)
+}
+
+// Refresh brings Latest and Problem up to date.
+func (w *Watcher) Refresh(ctx context.Context) {
+	if w.isValid(w.latest.Load()) {
+		w.check.Refresh(ctx, maxAge)
+	} else {
+		_ = w.check.Await(ctx, 0) // the result says more than the error
 	}
 }
 
-// Refresh compares the clocks now.
-func (w *Watcher) Refresh(ctx context.Context) {
-	w.comparing.Lock()
-	defer w.comparing.Unlock()
-	w.compare(ctx)
+// NoticeJump starts a comparison if our clock has jumped since the last one. It does not wait.
+func (w *Watcher) NoticeJump() {
+	if w.latest.Load().hasJumped() {
+		w.check.Soon()
+	}
+}
+
+// Compared returns a channel that is closed after the next comparison.
+func (w *Watcher) Compared() <-chan struct{} {
+	return w.compared.Next()
 }
 
 // Latest returns the latest comparison, or the zero value before the first. It never waits.
 func (w *Watcher) Latest() Comparison {
-	latest := w.latest.Load()
-	if latest == nil {
-		return Comparison{}
-	}
-	return latest.Comparison
+	return w.latest.Load().Comparison
 }
 
 // OwnOffset returns how far our clock is ahead, or 0 unless it is known to be wrong. That costs
 // a reading of the clock. Only if the latest comparison is outdated, it waits for a new one.
 func (w *Watcher) OwnOffset() Offset {
-	return w.current().ownOffset
+	return w.current(maxAge).ownOffset
 }
 
-// current returns the latest result, or a new one if that is outdated.
-func (w *Watcher) current() *result {
-	if latest := w.latest.Load(); w.isCurrent(latest) {
-		return latest
+// current returns the latest result, or a new one if that is older than age, or no longer valid.
+func (w *Watcher) current(age time.Duration) *result {
+	if !w.isValid(w.latest.Load()) {
+		age = 0
 	}
 
-	w.comparing.Lock()
-	defer w.comparing.Unlock()
-
-	if !w.isCurrent(w.latest.Load()) { // another caller may have been faster
-		w.compare(context.Background()) // all callers share the result, so none may cancel it
-	}
+	_ = w.check.Await(context.Background(), age) // the result says more than the error
 	return w.latest.Load()
 }
 
-// isCurrent reports whether a result, which may be nil, still says what we can know.
-func (w *Watcher) isCurrent(r *result) bool {
-	if r == nil {
+// isValid reports whether a result still says what we can know, apart from its age.
+func (w *Watcher) isValid(r *result) bool {
+	if r.Began.IsZero() || r.hasJumped() { // the clocks of the data services may have jumped too
 		return false
-	}
-	if gain(r.Began, time.Now()).Abs() > maxDelay {
-		return false // our clock has jumped, and perhaps those of the data services too
 	}
 	if r.isDecided {
 		return true
@@ -113,23 +116,29 @@ func (w *Watcher) isCurrent(r *result) bool {
 	return len(live) <= r.numAsked
 }
 
+// hasJumped reports whether our clock has jumped since the comparison.
+func (r *result) hasJumped() bool {
+	return gain(r.Began, time.Now()).Abs() > maxDelay
+}
+
 // Check returns a 503 for clients while our clock is known to be wrong. It waits like OwnOffset.
 func (w *Watcher) Check() error {
 	return Refusal(w.OwnOffset())
 }
 
-// Problem is like Check, but never waits. So it may notice a jump a few seconds later.
-func (w *Watcher) Problem() error {
-	return Refusal(w.knownOffset())
+// Ready is like Check, for a health check. It accepts the comparison of an idle store.
+func (w *Watcher) Ready() error {
+	return Refusal(w.current(fresh.RestInterval).ownOffset)
 }
 
-// knownOffset is like OwnOffset, but never waits.
-func (w *Watcher) knownOffset() Offset {
-	latest := w.latest.Load()
-	if latest == nil {
-		return 0
-	}
-	return latest.ownOffset
+// Problem is like Check, but never waits.
+func (w *Watcher) Problem() error {
+	return Refusal(w.KnownOffset())
+}
+
+// KnownOffset is like OwnOffset, but never waits.
+func (w *Watcher) KnownOffset() Offset {
+	return w.latest.Load().ownOffset
 }
 
 // Refusal returns the 503 of an API service whose clock has this offset, or nil if that is 0.
@@ -141,20 +150,12 @@ func Refusal(ownOffset Offset) error {
 		"use another API service, or correct the clock of its machine", ownOffset)
 }
 
-// compare replaces the latest result. The caller must hold comparing.
-func (w *Watcher) compare(ctx context.Context) {
-	asking, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-
-	addresses, _ := w.dataServices.Live() // an incomplete list will do
-	comparison := Compare(asking, addresses, w.date)
-	if ctx.Err() != nil {
-		return // a canceled comparison says nothing about the clocks
+// compare replaces the latest result. It returns an error unless our clock is confirmed.
+func (w *Watcher) compare(ctx context.Context) error {
+	comparison := w.ask(ctx)
+	if err := ctx.Err(); err != nil {
+		return err // a canceled comparison says nothing about the clocks
 	}
-
-	// Members that are down count too, or silence could turn a minority into a majority.
-	members := w.dataServices.Map().Members()
-	comparison.Voters = max(comparison.Voters, len(members))
 
 	if len(comparison.Offsets) >= comparison.Majority() {
 		w.answered.Store(&comparison)
@@ -163,23 +164,41 @@ func (w *Watcher) compare(ctx context.Context) {
 		w.Steady.AcceptIfEarlier(comparison.Began)
 	}
 
-	current := &result{Comparison: comparison, ownOffset: comparison.OwnOffset(), numAsked: len(addresses)}
+	current := &result{Comparison: comparison, ownOffset: comparison.OwnOffset()}
 	current.isDecided = comparison.IsConfirmed() || current.ownOffset != 0
 
 	// Silence starts no refusal, and must not end one either. Otherwise a restart of one data service
 	// would let versions with a wrong time in.
 	previous := w.latest.Load()
-	if !current.isDecided && previous != nil && comparison.shows(previous.ownOffset) {
+	if !current.isDecided && comparison.shows(previous.ownOffset) {
 		current.ownOffset = previous.ownOffset
 	}
 
 	w.latest.Store(current)
 	w.logChange(previous, current)
+	w.compared.Notify()
+
+	if !comparison.IsConfirmed() {
+		return errUnconfirmed
+	}
+	return nil
 }
 
-// logChange logs when our clock goes wrong, and when that ends. previous may be nil.
+// ask makes a comparison, within timeout and Grace.
+func (w *Watcher) ask(ctx context.Context) Comparison {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	giveUp := time.AfterFunc(timeout, cancel)
+	defer giveUp.Stop()
+
+	startGrace := sync.OnceFunc(func() { giveUp.Reset(w.Grace) })
+	return compareUntil(ctx, w.dataServices, w.date, startGrace)
+}
+
+// logChange logs when our clock goes wrong, and when that ends.
 func (w *Watcher) logChange(previous, current *result) {
-	wasWrong := previous != nil && previous.ownOffset != 0
+	wasWrong := previous.ownOffset != 0
 	isWrong := current.ownOffset != 0
 	if isWrong && !wasWrong {
 		w.log.Warn("most data services contradict the clock of this machine: correct it",

@@ -122,18 +122,23 @@ func (c *Client) addFirst(ctx context.Context, metadata Metadata) error {
 	return c.Create(ctx, metadata)
 }
 
-// RecentlyReady is like Ready, but a success counts for a second. So most calls send no request.
+// RecentlyReady is like Ready, but a successful Recheck counts for a second. So most calls send no
+// request.
 func (c *Client) RecentlyReady(ctx context.Context) error {
 	checkedAt := c.indexCheckedAt.Load()
 	if checkedAt != nil && !IsPast(checkedAt.Add(time.Second)) {
 		return nil
 	}
+	return c.Recheck(ctx)
+}
 
+// Recheck calls Ready, and notes a success for RecentlyReady.
+func (c *Client) Recheck(ctx context.Context) error {
+	began := time.Now()
 	if err := c.Ready(ctx); err != nil {
 		return err
 	}
 
-	now := time.Now()
-	c.indexCheckedAt.Store(&now)
+	c.indexCheckedAt.Store(&began)
 	return nil
 }

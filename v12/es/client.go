@@ -96,7 +96,7 @@ type Client struct {
 	listWritePermits chan struct{} // a semaphore for writing long lists of pieces
 
 	highestNumbers *lru.Cache[string, int64] // version numbers by object name; may be out of date
-	indexCheckedAt atomic.Pointer[time.Time] // when RecentlyReady last checked the index
+	indexCheckedAt atomic.Pointer[time.Time] // when the last successful Recheck began
 	lastRemoval    atomic.Int64              // see LastRemoval; milliseconds since 1970
 
 	versionsFailed failedwrite.Flag // see CheckWritable

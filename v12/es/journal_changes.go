@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/olivere/elastic/v7"
 
@@ -176,6 +177,15 @@ type State struct {
 
 	primaryNodes []string // the ID of the node with the primary copy
 	client       *Client  // uses the real name
+}
+
+// Equal reports whether nothing has happened to the index between two states.
+func (s State) Equal(other State) bool {
+	isSameIndex := s.Name == other.Name && s.IndexMeta == other.IndexMeta
+	return isSameIndex &&
+		slices.Equal(s.Histories, other.Histories) &&
+		slices.Equal(s.GlobalCheckpoints, other.GlobalCheckpoints) &&
+		slices.Equal(s.Highest, other.Highest)
 }
 
 // IndexMeta is what the store notes in the mapping of an index.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"strings"
 
 	"github.com/olivere/elastic/v7"
@@ -145,6 +146,35 @@ func (d *Document) HasChanged(ctx context.Context) (bool, error) {
 		return true, nil
 	}
 	return *found.SeqNo != *d.seqNo || *found.PrimaryTerm != *d.primaryTerm, nil
+}
+
+// AnyWritten reports whether one of the documents was written since its last Load or Save. It sends
+// one request for all of them. Unlike HasChanged, it may overlook that their index was replaced.
+func (c *Client) AnyWritten(ctx context.Context, documents ...*Document) (bool, error) {
+	noSource := elastic.NewFetchSourceContext(false)
+
+	var items []*elastic.MultiGetItem
+	known := map[string]int64{} // the number of the last write, by ID
+	for _, d := range documents {
+		items = append(items, elastic.NewMultiGetItem().Index(d.index).Id(d.id).FetchSource(noSource))
+		if d.seqNo != nil {
+			known[d.id] = *d.seqNo
+		}
+	}
+
+	found, err := c.multiGet(ctx, items)
+	if err != nil {
+		return false, err
+	}
+
+	current := map[string]int64{}
+	for _, doc := range found {
+		if doc.SeqNo == nil {
+			return true, nil
+		}
+		current[doc.Id] = *doc.SeqNo
+	}
+	return !maps.Equal(known, current), nil
 }
 
 // currentIndexID returns the identity that the index had when Ready last checked it, or "".

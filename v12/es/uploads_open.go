@@ -15,6 +15,11 @@ type OpenUploads struct {
 	lastPieces map[string]Record // by the ID of an upload that may be open
 }
 
+// State returns the state of the index of the uploads.
+func (u Uploads) State(ctx context.Context) (State, error) {
+	return u.client.Indices().WithIndex(u.client.uploadsIndex()).Indices().State(ctx)
+}
+
 // Open returns an OpenUploads that has read nothing yet.
 func (u Uploads) Open() *OpenUploads {
 	return &OpenUploads{client: u.client, lastPieces: map[string]Record{}}

@@ -75,8 +75,7 @@ func (r *Recovery) stricterLock(ctx context.Context, journaled, indexed es.Metad
 
 	// COMPLIANCE wins only while it binds. With a wrong time, either choice could end a lock.
 	if r.clocks == nil {
-		addresses, _ := r.disks.live() // too few cannot confirm the time
-		comparison := clock.Compare(ctx, addresses, r.disks.dataClient.Date)
+		comparison := clock.Compare(ctx, r.disks.dataServices, r.disks.dataClient.Date)
 		r.clocks = &comparison
 	}
 	now := r.clocks.AtLeast(time.Now())

@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/common/hash"
 	"gostore/common/requestid"
 )
@@ -19,7 +20,8 @@ import (
 // pointers, with which the data services remember the newest segment. A checkpoint is a run of
 // segments that copies all documents, and so replaces the segments before it.
 
-// interval is the time from one segment to the next. It is half as long during a checkpoint.
+// interval is the time from one segment to the next, while the index changes. It is half as long
+// during a checkpoint.
 const interval = 2 * time.Second
 
 // finishTimeout limits Finish. Its last round gets one more interval, and Docker kills a program
@@ -41,6 +43,9 @@ type Writer struct {
 	// Adopt raises the counter of a recovered index so far that every other index is outdated.
 	Adopt func(context.Context) error
 
+	setUp sync.Once
+	check *fresh.Check // runs the rounds: see rounds
+
 	writing     chansync.Mutex // held during a round
 	unnamed     es.Blob        // a segment that was stored, but that no document refers to
 	failedReads int            // rounds that could not read the newest segment
@@ -49,6 +54,7 @@ type Writer struct {
 
 	mu       sync.Mutex
 	status   Status
+	covered  es.State  // of the index, when the last round began to read it
 	segments []es.Blob // all that the newest one names
 	lost     []es.Blob // those of them that can no longer be read
 }
@@ -72,6 +78,7 @@ func (w *Writer) round(ctx context.Context, onlyChanges bool) error {
 	if err != nil {
 		return err
 	}
+	w.noteCovered(index)
 
 	next := newest.next(began)
 	w.applyLosses(&next)
@@ -178,29 +185,27 @@ func (w *Writer) checkCounter(ctx context.Context, hasChanges bool) error {
 	return nil
 }
 
-// Run writes segments until ctx is done.
+// Run makes a round whenever Follow has found a change, and at least once a minute, until ctx is done.
 func (w *Writer) Run(ctx context.Context) {
-	for ctx.Err() == nil {
-		began := time.Now()
-		before := w.Status()
-		status := w.runRound(ctx)
+	w.rounds().Run(ctx)
+}
 
-		isNewFailure := status.Err != nil && status.Stopped != before.Stopped
-		if isNewFailure && ctx.Err() == nil {
-			w.Log.Warn("the journal has stopped", "error", status.Err)
-		}
+// roundAndLog runs one round, logs a new failure, and plans the next round if work is left.
+func (w *Writer) roundAndLog(ctx context.Context) error {
+	began := time.Now()
+	before := w.Status()
+	status := w.runRound(ctx)
 
-		pause := interval
-		hasWorkLeft := status.Checkpointing || !status.isCurrent
-		if status.Err == nil && hasWorkLeft {
-			pause /= 2
-		}
-
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause - time.Since(began)):
-		}
+	isNewFailure := status.Err != nil && status.Stopped != before.Stopped
+	if isNewFailure && ctx.Err() == nil {
+		w.Log.Warn("the journal has stopped", "error", status.Err)
 	}
+
+	hasWorkLeft := status.Checkpointing || !status.isCurrent
+	if status.Err == nil && hasWorkLeft {
+		w.rounds().Within(interval/2 - time.Since(began))
+	}
+	return status.Err
 }
 
 // Sync waits until the journal has all changes that were made before the call, and returns the
@@ -327,6 +332,7 @@ func (w *Writer) NoteLost(blobHash hash.Hash) {
 	for _, blob := range w.segments {
 		if blob.Hash == blobHash && !slices.Contains(w.lost, blob) {
 			w.lost = append(w.lost, blob)
+			w.CheckSoon()
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/common/httpd"
 )
 
@@ -21,14 +23,19 @@ var ErrExceeded = errors.New("QuotaExceeded")
 // Ledger admits or refuses the writes of one API service. It is safe for concurrent use.
 type Ledger struct {
 	metadata *es.Client
+	check    *fresh.Check
+	log      *slog.Logger
+	lastPoll poll // only the check uses it
 
 	mu       sync.Mutex
 	accounts map[string]*account // by the name of the bucket; nil until the limits are known
 }
 
-// NewLedger returns a Ledger. Run its Watch.
-func NewLedger(metadata *es.Client) *Ledger {
-	return &Ledger{metadata: metadata}
+// NewLedger returns a Ledger. Its claims wait until Run is running.
+func NewLedger(metadata *es.Client, log *slog.Logger) *Ledger {
+	l := &Ledger{metadata: metadata, log: log}
+	l.check = fresh.NewCheck(l.reload, MaxAge)
+	return l
 }
 
 // Write is what a client wants to store.
@@ -49,7 +56,7 @@ func (l *Ledger) Claim(ctx context.Context, write Write) (*Claim, error) {
 	if !isInBucket || write.Size == 0 {
 		return &Claim{}, nil
 	}
-	if err := l.loadOnce(ctx); err != nil {
+	if err := l.refresh(ctx); err != nil {
 		return nil, err
 	}
 
@@ -64,7 +71,7 @@ func (l *Ledger) Claim(ctx context.Context, write Write) (*Claim, error) {
 		return nil, err
 	}
 
-	claim := &Claim{mu: &l.mu, account: account, write: write}
+	claim := &Claim{ledger: l, account: account, write: write}
 	if !write.Unsigned {
 		claim.left = write.Size
 		account.claimed += write.Size
@@ -126,7 +133,7 @@ func describe(size int64) string {
 // Claim is the room for one write. It is not safe for concurrent use. The zero value is for a write
 // without a quota, and does nothing.
 type Claim struct {
-	mu      *sync.Mutex // of the Ledger
+	ledger  *Ledger
 	account *account
 	write   Write
 	left    int64        // bytes that may still be stored
@@ -145,8 +152,8 @@ func (c *Claim) Add(size int64) {
 		return
 	}
 
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.ledger.mu.Lock()
+	defer c.ledger.mu.Unlock()
 
 	size = min(size, c.left)
 	c.left -= size
@@ -164,8 +171,8 @@ func (c *Claim) Release() {
 		return
 	}
 
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.ledger.mu.Lock()
+	defer c.ledger.mu.Unlock()
 
 	c.account.claimed -= c.left
 	c.left = 0

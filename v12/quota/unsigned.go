@@ -1,6 +1,9 @@
 package quota
 
-import "io"
+import (
+	"context"
+	"io"
+)
 
 // Reader returns the same bytes as body, and reserves room for those that the claim does not cover
 // yet. If other writes have taken the room for the rest of the body, Read returns an error like that
@@ -34,8 +37,10 @@ func (r *claimingReader) Read(p []byte) (int, error) {
 
 // grow reserves up to size more bytes, if all that the write has not reserved yet still fits.
 func (c *Claim) grow(size int64) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	_ = c.ledger.refresh(context.Background()) // cannot fail: the limits were known to Claim
+
+	c.ledger.mu.Lock()
+	defer c.ledger.mu.Unlock()
 
 	rest := c.write
 	rest.Size -= c.stored + c.left

@@ -3,44 +3,41 @@ package quota
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"time"
 )
 
-// PollInterval is the pause before an API service reads the limits and the count again.
-const PollInterval = time.Second
+// MaxAge is how old the limits and the count may be before a write reads them again.
+const MaxAge = time.Second
 
-// Watch keeps the limits and the count up to date, until ctx is done. While it cannot read them, the
-// last ones hold.
-func (l *Ledger) Watch(ctx context.Context, log *slog.Logger) {
-	var last poll
-	var lastErr error
-	for ctx.Err() == nil {
-		next, err := l.update(ctx, last)
-		if err == nil {
-			last = next
-		}
-		if errors.Is(err, ErrDamaged) && !errors.Is(lastErr, ErrDamaged) {
-			log.Error("cannot read the quotas, so the last known ones hold", "error", err)
-		}
-		lastErr = err
-
-		select {
-		case <-ctx.Done():
-		case <-time.After(PollInterval):
-		}
-	}
+// Run reads the limits and the count whenever they are needed, until ctx is done. While it cannot
+// read them, the last ones hold.
+func (l *Ledger) Run(ctx context.Context) {
+	l.check.Run(ctx)
 }
 
-// loadOnce reads the limits if a write arrives before Watch has them.
-func (l *Ledger) loadOnce(ctx context.Context) error {
-	if l.knowsLimits() {
-		return nil
+// reload reads the limits and the count, and logs once if they are damaged.
+func (l *Ledger) reload(ctx context.Context) error {
+	next, err := l.update(ctx, l.lastPoll)
+	if err == nil {
+		l.lastPoll = next
 	}
 
-	_, err := l.update(ctx, poll{})
-	if l.knowsLimits() {
-		return nil // a missing count stops no write
+	if errors.Is(err, ErrDamaged) && !errors.Is(l.check.Last(), ErrDamaged) {
+		l.log.Error("cannot read the quotas, so the last known ones hold", "error", err)
+	}
+	return err
+}
+
+// refresh reads the limits and the count, unless they are young enough.
+func (l *Ledger) refresh(ctx context.Context) error {
+	age := MaxAge
+	if !l.knowsLimits() {
+		age = 0
+	}
+
+	err := l.check.Await(ctx, age)
+	if l.knowsLimits() && ctx.Err() == nil {
+		return nil // the last ones hold, and a missing count stops no write
 	}
 	return err
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"gostore/common/service"
 )
 
 // pollInterval is how often admin checks whether maintenance has seen a command.
@@ -66,6 +68,11 @@ func (a *admin) sendCommand(ctx context.Context, name string, duration time.Dura
 	if err := document.Overwrite(ctx, command); err != nil {
 		return err
 	}
+
+	// Maintenance reads the commands before it reports, so this saves the wait for its next poll.
+	background := service.NewGroup(ctx)
+	defer background.Stop()
+	background.Go(func(ctx context.Context) { _ = a.fetchReport(ctx, &report{}) })
 
 	var saved struct{ Seen bool }
 	for !saved.Seen {

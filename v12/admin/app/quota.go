@@ -20,7 +20,7 @@ import (
 )
 
 // quotaDelay is how long the API services need to see a change of the quotas.
-const quotaDelay = 2 * quota.PollInterval
+const quotaDelay = 2 * quota.MaxAge
 
 // quotaCommand returns the command quota, with its subcommands.
 func (a *admin) quotaCommand() *cobra.Command {

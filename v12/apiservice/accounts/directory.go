@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"gostore/chapter12/apiservice/signature"
+	"gostore/chapter12/fresh"
 	"gostore/common/httpd"
 )
 
 const (
-	reloadInterval = time.Second
+	// reloadAge is how old the copy may be before a request reads the accounts again.
+	reloadAge = time.Second
 
 	// maxAge limits how long a revoked key keeps working on a service that cannot read the accounts.
 	maxAge = 5 * time.Second
@@ -21,8 +23,15 @@ const (
 
 // Directory is an API service's copy of the accounts. It is safe for concurrent use.
 type Directory struct {
-	cfg  Config
-	load func(context.Context) ([]Account, error)
+	// CheckIndex returns an error if the accounts must not be read. Set it before Run.
+	CheckIndex func(context.Context) error
+
+	cfg   Config
+	load  func(context.Context) ([]Account, error)
+	check *fresh.Check
+	log   *slog.Logger
+
+	lastProblem string // that was logged; only the check uses it
 
 	mu       sync.Mutex
 	accounts map[string]Account // by access key
@@ -30,14 +39,18 @@ type Directory struct {
 	readErr  error              // of the last read
 }
 
-// NewDirectory returns a directory that gets the accounts from load, such as [Vault.Load]. Until
-// it has called that, it knows only the root account.
-func NewDirectory(cfg Config, load func(context.Context) ([]Account, error)) *Directory {
-	return &Directory{cfg: cfg, load: load}
+// NewDirectory returns a directory that gets the accounts from load, such as [Vault.Load]. Its
+// methods wait until Run is running.
+func NewDirectory(cfg Config, load func(context.Context) ([]Account, error), log *slog.Logger) *Directory {
+	d := &Directory{cfg: cfg, load: load, log: log}
+	d.CheckIndex = func(context.Context) error { return nil }
+	d.check = fresh.NewCheck(d.reloadAndLog, reloadAge)
+	return d
 }
 
-// Find returns the account with an access key, or the zero value if there is none. While the copy
-// cannot be used, it returns a 503 for every key except the root key and "".
+// Find returns the account with an access key, or the zero value if there is none. It first reads
+// the accounts if the copy is older than a second. While the copy cannot be used, it returns a 503
+// for every key except the root key and "".
 func (d *Directory) Find(key string) (Account, error) {
 	if key == "" {
 		return Account{}, nil
@@ -46,6 +59,7 @@ func (d *Directory) Find(key string) (Account, error) {
 		return d.cfg.Root, nil
 	}
 
+	_ = d.check.Await(context.Background(), reloadAge) // after an error, the copy may still be usable
 	accounts, err := d.usableCopy()
 	if err != nil {
 		return Account{}, err
@@ -97,24 +111,37 @@ func (d *Directory) Current(account Account) (Account, error) {
 	return current, nil
 }
 
-// Err returns a 503 with the reason if the copy cannot be used. It sends no request.
+// Err returns a 503 with the reason if the last read has left no usable copy. It sends no request.
 func (d *Directory) Err() error {
+	if d.check.Last() == nil {
+		return nil // the copy may be old, but only because no request has needed it
+	}
+
 	_, err := d.usableCopy()
 	return err
 }
 
-// Ready is like Err, but reads the accounts again before it returns an error.
+// Refresh brings Err up to date.
+func (d *Directory) Refresh(ctx context.Context) {
+	d.check.Refresh(ctx, reloadAge)
+}
+
+// Ready returns the error that Find would return, but never because of an earlier read.
 func (d *Directory) Ready(ctx context.Context) error {
+	age := reloadAge
 	if d.Err() != nil {
-		d.reload(ctx)
+		age = 0
 	}
-	return d.Err()
+
+	_ = d.check.Await(ctx, age) // as in Find
+	_, err := d.usableCopy()
+	return err
 }
 
 // CheckKeys reads the accounts, and returns an error if ACCOUNTS_KEY cannot open them. It is not an
-// error if Elasticsearch is down: Watch tries again.
+// error if Elasticsearch is down: Run tries again.
 func (d *Directory) CheckKeys(ctx context.Context) error {
-	d.reload(ctx)
+	_ = d.check.Await(ctx, reloadAge) // the error is in readErr too
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -125,33 +152,35 @@ func (d *Directory) CheckKeys(ctx context.Context) error {
 	return nil
 }
 
-// Watch reads the accounts every second, until ctx is done. It logs each problem once.
-func (d *Directory) Watch(ctx context.Context, log *slog.Logger) {
-	ticker := time.NewTicker(reloadInterval)
-	defer ticker.Stop()
+// Run reads the accounts whenever they are needed, until ctx is done.
+func (d *Directory) Run(ctx context.Context) {
+	d.check.Run(ctx)
+}
 
-	var previous string
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-
-		d.reload(ctx)
-
-		problem := d.problem()
-		if problem != "" && problem != previous {
-			log.Error("requests of accounts are refused", "error", problem)
-		}
-		previous = problem
+// reloadAndLog calls reload, and logs each problem once.
+func (d *Directory) reloadAndLog(ctx context.Context) error {
+	err := d.reload(ctx)
+	if ctx.Err() != nil {
+		return err
 	}
+
+	problem := d.problem()
+	if problem != "" && problem != d.lastProblem {
+		d.log.Error("requests of accounts are refused", "error", problem)
+	}
+	d.lastProblem = problem
+	return err
 }
 
 // reload replaces the copy. If Elasticsearch does not respond, the old one stays until it expires.
-func (d *Directory) reload(ctx context.Context) {
+func (d *Directory) reload(ctx context.Context) error {
+	err := d.CheckIndex(ctx)
+
 	sentAt := time.Now() // a slow response is already old when it arrives
-	list, err := d.load(ctx)
+	var list []Account
+	if err == nil {
+		list, err = d.load(ctx)
+	}
 
 	accounts := map[string]Account{}
 	for _, account := range list {
@@ -160,10 +189,6 @@ func (d *Directory) reload(ctx context.Context) {
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
-
-	if sentAt.Before(d.readAt) {
-		return // a later read was faster
-	}
 
 	d.readErr = err
 	switch {
@@ -174,6 +199,7 @@ func (d *Directory) reload(ctx context.Context) {
 		d.accounts = nil // the document has changed, perhaps to revoke a key
 		d.readAt = sentAt
 	}
+	return err
 }
 
 // usableCopy returns the accounts, which the caller must not change, or a 503.

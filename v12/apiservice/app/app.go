@@ -26,7 +26,7 @@ import (
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
-	"gostore/chapter12/expiry"
+	"gostore/chapter12/notice"
 	"gostore/chapter12/quota"
 	"gostore/common/budget"
 	"gostore/common/httpd"
@@ -78,7 +78,7 @@ func readSettings(env *service.Env) settings {
 	cfg.metadata.Index = env.OrElse("ES_INDEX", "metadata", "index with the metadata")
 	cfg.metadata.TLS = cfg.certs.Servers
 	cfg.metadata.Network = cfg.network
-	cfg.metadata.FormatAge = 2 * time.Second // the gate checks every second, so a write need not
+	cfg.metadata.FormatAge = 2 * time.Second // the gate has just checked, so a write need not
 
 	cfg.spoolDir = env.OrElse("SPOOL_DIR", "/var/tmp", "directory on a disk, for pieces of uploads that are arriving")
 	cfg.spoolSize = env.Number("SPOOL_SIZE", 4<<30, 4*objects.MaxPiece, "bytes that may be used in SPOOL_DIR")
@@ -178,9 +178,11 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	clockClient.Dial = cfg.network.Dial
 	clockClient.Store = esClient.StoreID
 	clocks := clock.NewWatcher(dataServices, clockClient.Date, log)
+	clocks.Grace = 250 * time.Millisecond // one hung data service must not delay all requests
 
 	vault := accounts.NewVault(esClient, cfg.accounts)
-	directory := accounts.NewDirectory(cfg.accounts, loadUnlessOutdated(vault, indexGate))
+	directory := accounts.NewDirectory(cfg.accounts, vault.Load, log)
+	directory.CheckIndex = refuseOutdated(indexGate)
 	stats.AccountsInvalid(directory.Err)
 
 	initialBuckets := &s3.InitialBuckets{
@@ -190,9 +192,14 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Admit: indexGate.Admit,
 	}
 
-	problem := firstError(indexGate.Problem, directory.Err, initialBuckets.Ready, clocks.Problem)
+	checks := []vitals.Check{
+		{Problem: indexGate.Problem, Refresh: indexGate.Refresh},
+		{Problem: directory.Err, Refresh: directory.Refresh},
+		{Problem: initialBuckets.Ready},
+		{Problem: clocks.Problem, Refresh: clocks.Refresh},
+	}
 	address := cfg.address.OrHostName().String()
-	reporter := vitals.NewReporter(broker, address, problem, stats)
+	reporter := vitals.NewReporter(broker, address, checks, stats)
 
 	shardClient, err := erasure.NewClient(dataClient, log)
 	if err != nil {
@@ -209,7 +216,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	leaseClient.ConfirmBucket = defaults.Confirm
 
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer, reporter)
-	quotas := quota.NewLedger(esClient)
+	quotas := quota.NewLedger(esClient, log)
 	objectService := objects.New(blobs, esClient, leaseClient, quotas)
 	objectService.TimeReached = clocks.AtLeast
 	uploadService := uploads.New(blobs, esClient, leaseClient, uploads.Config{
@@ -236,11 +243,19 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer workers.Stop()
 	workers.Go(memory.Trim)
 	workers.Go(repairer.Run)
-	workers.Go(func(ctx context.Context) { directory.Watch(ctx, log) })
-	workers.Go(indexGate.Watch)
-	workers.Go(func(ctx context.Context) { quotas.Watch(ctx, log) })
+	workers.Go(indexGate.Run)
+	workers.Go(directory.Run)
+	workers.Go(quotas.Run)
 	workers.Go(initialBuckets.Create)
-	workers.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, address, cfg.certs) })
+
+	notices := notice.Sender{
+		Broker:       broker,
+		Program:      "API service",
+		Address:      address,
+		Certificates: cfg.certs.Expiries,
+		Clock:        clocks,
+	}
+	workers.Go(notices.Run)
 
 	healthChecks := []func() error{
 		func() error { return indexGate.Admit(ctx) },
@@ -248,7 +263,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		dataServices.Ready,
 		func() error { return directory.Ready(ctx) },
 		initialBuckets.Ready,
-		clocks.Check,
+		clocks.Ready,
 	}
 
 	routes := httpd.Routes{
@@ -298,7 +313,6 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 
 	workers.Go(clocks.Run)
-	workers.Go(func(ctx context.Context) { clocks.Announce(ctx, broker, "API service "+address) })
 
 	listener, err := cfg.address.Listen(cfg.certs.Public)
 	if err != nil {
@@ -324,26 +338,15 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	return servers.Wait()
 }
 
-// firstError returns a function that runs the checks until one fails, and returns its error.
-func firstError(checks ...func() error) func() error {
-	return func() error {
-		for _, check := range checks {
-			if err := check(); err != nil {
-				return err
-			}
+// refuseOutdated returns a function that fails for an outdated index, whose accounts may include
+// revoked ones. It also fails for one of a later release, whose accounts might look damaged, and
+// for one that does not respond.
+func refuseOutdated(indexGate *gate.Gate) func(context.Context) error {
+	return func(ctx context.Context) error {
+		err := indexGate.Admit(ctx)
+		if errors.Is(err, es.ErrOutdated) || errors.Is(err, es.ErrTooNew) || errors.Is(err, es.ErrUnreachable) {
+			return err
 		}
 		return nil
-	}
-}
-
-// loadUnlessOutdated returns a function like vault.Load that refuses an outdated index, whose
-// accounts may include revoked ones. It also refuses one of a later release, whose accounts might
-// look damaged.
-func loadUnlessOutdated(vault *accounts.Vault, indexGate *gate.Gate) func(context.Context) ([]accounts.Account, error) {
-	return func(ctx context.Context) ([]accounts.Account, error) {
-		if err := indexGate.Admit(ctx); errors.Is(err, es.ErrOutdated) || errors.Is(err, es.ErrTooNew) {
-			return nil, err
-		}
-		return vault.Load(ctx)
 	}
 }

@@ -13,9 +13,13 @@ import (
 
 	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/chapter12/rs"
 	"gostore/common/httpd"
 )
+
+// maxAge is how long a check of the index counts.
+const maxAge = time.Second
 
 // maxLag is how far the disks' counter may get ahead while the index cannot be checked. Maintenance
 // takes minutes to raise it that far, unless it adopts a recovered index.
@@ -23,7 +27,7 @@ const maxLag = 100
 
 // index is what a gate needs of an es.Client.
 type index interface {
-	Ready(ctx context.Context) error
+	Recheck(ctx context.Context) error
 	StoreID(ctx context.Context) (string, error)
 }
 
@@ -35,36 +39,51 @@ type heartbeats interface {
 	Counters() map[string]int64
 }
 
-// Gate admits or refuses requests. An open gate costs a request nothing. It is safe for concurrent
-// use.
+// Gate admits or refuses requests. All requests of one second share a check. It is safe for
+// concurrent use.
 type Gate struct {
 	index        index
 	loadCounter  func(context.Context) (es.Counter, error)
 	dataServices heartbeats
+	check        *fresh.Check
 
-	isOpen     atomic.Bool
-	storeID    atomic.Value          // a string: the ID that the index had at the last check
-	lastResult atomic.Pointer[error] // of Watch
+	isOpen  atomic.Bool
+	storeID atomic.Value // a string: the ID that the index had at the last check
 
 	acceptedCounter atomic.Int64 // of the index, when it was last up to date
 	missedCounter   atomic.Int64 // of the disks, when the index was last outdated
 }
 
-// New returns a closed gate. It opens at the first check that succeeds.
+// New returns a closed gate. Once Run is running, it opens at the first check that succeeds.
 func New(esClient *es.Client, dataServices *members.Members) *Gate {
 	loadCounter := func(ctx context.Context) (es.Counter, error) {
 		return esClient.Counter().Load(ctx) // concurrent checks must not share a document
 	}
-	return &Gate{index: esClient, loadCounter: loadCounter, dataServices: dataServices}
+	return newGate(esClient, loadCounter, dataServices)
 }
 
-// Admit returns nil if the gate is open. Otherwise it checks the index again, and returns the error
-// of that check.
+func newGate(index index, loadCounter func(context.Context) (es.Counter, error), dataServices heartbeats) *Gate {
+	g := &Gate{index: index, loadCounter: loadCounter, dataServices: dataServices}
+	g.check = fresh.NewCheck(g.openOrClose, maxAge)
+	return g
+}
+
+// Admit returns nil if the gate is open after a recent check. A refusal always rests on a new one, so
+// it ends with its cause.
 func (g *Gate) Admit(ctx context.Context) error {
-	if g.isOpen.Load() {
+	age := maxAge
+	if !g.isOpen.Load() || errors.Is(g.check.Last(), es.ErrUnreachable) {
+		age = 0
+	}
+
+	err := g.check.Await(ctx, age)
+
+	// The request would only wait for the same Elasticsearch again, or find it back and unchecked.
+	isUnchecked := errors.Is(err, es.ErrUnreachable) || ctx.Err() != nil
+	if g.isOpen.Load() && !isUnchecked {
 		return nil
 	}
-	return g.openOrClose(ctx)
+	return err
 }
 
 // openOrClose opens the gate once data services have confirmed the index, and closes it if the
@@ -92,13 +111,13 @@ func (g *Gate) isLeftBehind() bool {
 // checkIndex returns nil if the index is usable and up to date, and the data services belong to the
 // same store. It closes the gate if the index has another ID than at the last check.
 func (g *Gate) checkIndex(ctx context.Context) error {
-	if err := g.index.Ready(ctx); err != nil {
+	if err := g.index.Recheck(ctx); err != nil {
 		return err
 	}
 
 	// A new ID means that the index was replaced. CheckStore would not notice that while all data
 	// services are down.
-	storeID, _ := g.index.StoreID(ctx) // cannot fail after Ready has succeeded
+	storeID, _ := g.index.StoreID(ctx) // cannot fail after Recheck has succeeded
 	previousID := g.storeID.Swap(storeID)
 	if previousID != storeID {
 		g.isOpen.Store(false)
@@ -138,28 +157,21 @@ func (g *Gate) checkCounter(ctx context.Context) error {
 	return nil
 }
 
-// Watch checks the index every second, until ctx is done.
-func (g *Gate) Watch(ctx context.Context) {
-	for ctx.Err() == nil {
-		err := g.openOrClose(ctx)
-		g.lastResult.Store(&err)
+// Run makes the checks, until ctx is done.
+func (g *Gate) Run(ctx context.Context) {
+	g.check.Run(ctx)
+}
 
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
-	}
+// Refresh brings Problem up to date.
+func (g *Gate) Refresh(ctx context.Context) {
+	g.check.Refresh(ctx, maxAge)
 }
 
 // Problem returns why this API service cannot serve clients, or nil. It sends no request, but relies
-// on Watch.
+// on the last check.
 func (g *Gate) Problem() error {
-	result := g.lastResult.Load()
-	if result == nil {
-		return errors.New("it has not reached Elasticsearch yet")
-	}
-	if *result != nil {
-		return *result
+	if err := g.check.Last(); err != nil {
+		return err
 	}
 
 	live, err := g.dataServices.Live()

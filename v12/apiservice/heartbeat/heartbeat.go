@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/fresh"
 	"gostore/common/httpd"
 	"gostore/common/peer"
 	"gostore/common/rabbitmq"
@@ -55,6 +56,9 @@ type Monitor struct {
 
 	owners map[string]owner // by address, for all stores
 	joined joinedStore
+
+	changed   fresh.Signal
+	changedAt time.Time
 }
 
 // Beat is the last heartbeat of a data service.
@@ -65,8 +69,13 @@ type Beat struct {
 	Free   int64 // bytes that clients may still use
 	IsOurs bool  // the disk is bound to this store, or STORE_ID names it
 
-	counter        int64 // see es.Counter
-	freeForRepairs int64 // bytes
+	Probed time.Time // the disk was probed no earlier, and Free is from then or later
+
+	sender         string    // changes with the process, and with its connection; "" before release 1.3
+	isLate         bool      // the next heartbeat is overdue
+	freeNoted      time.Time // by NoteProbe
+	counter        int64     // see es.Counter
+	freeForRepairs int64     // bytes
 }
 
 // IsRetiring reports whether the operator has set the weight, the data service's share of all
@@ -93,16 +102,16 @@ func NewMonitor(broker *rabbitmq.Client) *Monitor {
 
 	broker.Overhear = m.recordOwner
 	broker.Subscribe(exchange, func(_ context.Context, message rabbitmq.Message) {
-		isOurs := message.Store != "" // messages that name another store do not get here
 		m.noteStore(message.Store)
-		m.hear(message.Body, isOurs)
+		m.hear(message)
 	})
 	return m
 }
 
 // hear records a heartbeat. It ignores messages that do not begin with HOST:PORT, because the API
 // service sends requests to that address.
-func (m *Monitor) hear(body []byte, isOurs bool) {
+func (m *Monitor) hear(message rabbitmq.Message) {
+	body := message.Body
 	if len(body) > maxMessage {
 		return
 	}
@@ -115,20 +124,25 @@ func (m *Monitor) hear(body []byte, isOurs bool) {
 	defer m.mu.Unlock()
 
 	m.forgetDead()
-	_, known := m.last[address]
+	previous, known := m.last[address]
 	if !known && len(m.last) >= maxServices {
 		return
 	}
 
-	m.last[address] = Beat{
+	beat := Beat{
 		Change: parseChange(address, string(body)),
 		Heard:  time.Now(),
 		Free:   free,
-		IsOurs: isOurs,
+		IsOurs: message.Store != "", // messages that name another store do not get here
 
+		sender:         message.Sender,
 		counter:        parseCounter(string(body)),
 		freeForRepairs: parseFreeForRepairs(string(body), free),
 	}
+	beat.keepProbe(previous)
+
+	m.last[address] = beat
+	m.noticeChanges(previous, beat)
 }
 
 // parse returns the address and the free bytes in a heartbeat. It ignores further fields.
@@ -195,6 +209,7 @@ func (m *Monitor) forgetDead() {
 	for address, last := range m.last {
 		if time.Since(last.Heard) > lifetime {
 			delete(m.last, address)
+			m.changed.Notify()
 		}
 	}
 }

@@ -41,6 +41,8 @@ func (m *Members) updatedChanges(ctx context.Context, heard []string) []placemen
 	admitted := m.admitted(beats, down)
 	joins := m.inviteAll(ctx, admitted)
 	departures := m.departures(down, joins)
+
+	m.isSettled.Store(len(down) == 0 && len(admitted) == 0)
 	return slices.Concat(changes, departures, joins)
 }
 

@@ -1,7 +1,7 @@
 // Package members gives all processes of a store the same map of its data services. The map is a
-// document in Elasticsearch. Every API service and maintenance program reads it every two seconds,
-// and adds what the heartbeats say. An old map costs time, but loses nothing: a shard that is not
-// at home (on the data service where the map wants it) is found by asking all data services.
+// document in Elasticsearch. Every API service and maintenance program reads it whenever the
+// heartbeats change, and adds what they say. An old map costs time, but loses nothing: a shard that
+// is not at home (on the data service where the map wants it) is found by asking all data services.
 package members
 
 import (
@@ -16,12 +16,14 @@ import (
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
 const (
+	// syncInterval is the shortest pause between two syncs.
 	syncInterval = 2 * time.Second
 	// retryPause is the pause after a conflict, and while the data services are not known.
 	retryPause = 50 * time.Millisecond
@@ -41,6 +43,10 @@ type Members struct {
 	invite  func(ctx context.Context, address string) (id string, err error)
 	log     *slog.Logger
 	current atomic.Pointer[placement.Map]
+
+	// isSettled means that only other heartbeats can change the map: no member is down, and no
+	// invitation has failed.
+	isSettled atomic.Bool
 
 	mu            chansync.Mutex // held by Sync
 	document      *es.Document
@@ -130,6 +136,8 @@ func (m *Members) CheckMap() error {
 // Run keeps the map up to date until ctx is done.
 func (m *Members) Run(ctx context.Context) {
 	for ctx.Err() == nil {
+		changed := m.Changed()
+
 		pause := syncInterval
 		err := m.Sync(ctx)
 		if errors.Is(err, es.ErrConflict) || errors.Is(err, errNoHeartbeats) {
@@ -137,10 +145,10 @@ func (m *Members) Run(ctx context.Context) {
 		} else if err != nil && ctx.Err() == nil {
 			m.log.Warn("cannot update the map of the data services", "error", err)
 		}
+		fresh.Wait(ctx, nil, pause)
 
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
+		if err == nil && m.isSettled.Load() {
+			fresh.Wait(ctx, changed, fresh.RestInterval-pause)
 		}
 	}
 }
@@ -200,5 +208,6 @@ func (m *Members) logNewChanges(changes []placement.Change) {
 func (m *Members) setMap(changes []placement.Change) {
 	if !slices.Equal(changes, m.Map().Changes) {
 		m.current.Store(placement.NewMap(changes))
+		m.NotifyChange()
 	}
 }

@@ -28,31 +28,6 @@ const (
 	listTimeout = 20 * time.Second
 )
 
-// Clock returns the current time of a data service. The text is only meant to be passed to Remove.
-func (c *Client) Clock(ctx context.Context, address string) (string, error) {
-	clock, _, err := c.requestText(ctx, http.MethodGet, address, "maintenance/clock", peer.StallTimeout)
-	return clock, err
-}
-
-// Date returns what the wall clock of a data service says. net/http puts that into every response.
-func (c *Client) Date(ctx context.Context, address string) (time.Time, error) {
-	_, header, err := c.requestText(ctx, http.MethodGet, address, "maintenance/clock", peer.StallTimeout)
-	if err != nil {
-		return time.Time{}, err
-	}
-	return http.ParseTime(header.Get("Date"))
-}
-
-// Unreadable returns the partitions that a data service knows it cannot list, sorted. Up to version
-// 1.1.0 there are none, because such a data service does not tell.
-func (c *Client) Unreadable(ctx context.Context, address string) ([]string, error) {
-	_, header, err := c.requestText(ctx, http.MethodGet, address, "maintenance/clock", peer.StallTimeout)
-	if err != nil {
-		return nil, err
-	}
-	return strings.Fields(header.Get("Unreadable")), nil
-}
-
 // List returns the names of a data service's shards that sort after the given text, one per line,
 // sorted. Empty lines between them only show that a slow disk makes progress. The line
 // "unreadable ab" stands for the unknown names in that partition. If the list is incomplete in any

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/fresh"
 	"gostore/common/hash"
 	"gostore/common/rabbitmq"
 )
@@ -39,7 +40,9 @@ type Service struct {
 
 // Monitor receives the heartbeats of the API services. It is safe for concurrent use.
 type Monitor struct {
-	broker subscriber
+	broker  subscriber
+	heard   fresh.Signal // after each heartbeat
+	alerted fresh.Signal // after one with suspects, or with a new degraded write
 
 	mu           sync.Mutex
 	senders      map[string]*sender // by process
@@ -49,8 +52,10 @@ type Monitor struct {
 // sender is a Service with its suspects.
 type sender struct {
 	Service
-	pending  hashList // wait to be verified; at most maxNamed
-	verified hashList // for the reply to its next heartbeat
+	message  rabbitmq.Message // its last heartbeat, to reply to
+	checked  time.Time        // when it last began to check itself
+	pending  hashList         // wait to be verified; at most maxNamed
+	verified hashList         // for the reply to its next heartbeat
 }
 
 // subscriber is implemented by rabbitmq.Client.
@@ -74,7 +79,8 @@ func (m *Monitor) hear(ctx context.Context, message rabbitmq.Message) {
 		return
 	}
 
-	verified := m.record(beat)
+	verified := m.record(beat, message)
+	m.heard.Notify()
 	if len(verified) == 0 {
 		return
 	}
@@ -103,7 +109,7 @@ func parse(message rabbitmq.Message) (beat heartbeat, ok bool) {
 
 // record remembers a heartbeat, and returns the sender's suspects that were verified since its
 // previous one.
-func (m *Monitor) record(beat heartbeat) hashList {
+func (m *Monitor) record(beat heartbeat, message rabbitmq.Message) hashList {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -118,8 +124,15 @@ func (m *Monitor) record(beat heartbeat) hashList {
 	}
 
 	from.Heard = time.Now()
+	from.message = message
+	from.checked = from.Heard.Add(-max(beat.CheckAge, 0))
+
 	if beat.DegradedWrites > from.DegradedWrites {
 		m.lastDegraded = from.Heard
+		m.alerted.Notify()
+	}
+	if beat.Suspects > 0 {
+		m.alerted.Notify()
 	}
 	if isKnown && beat.FailedReads > from.FailedReads { // those in a first heartbeat may be weeks old
 		from.ReadFailed = from.Heard
@@ -142,7 +155,8 @@ func (m *Monitor) forgetSilent() {
 	})
 }
 
-// Summary returns the API services that have sent a heartbeat in the last few seconds.
+// Summary returns the API services that have sent a heartbeat in the last few seconds. Call Refresh
+// first, or an idle one does not count as ready.
 func (m *Monitor) Summary() Summary {
 	summary := Summary{Services: []Service{}} // [] in JSON, not null
 
@@ -154,12 +168,18 @@ func (m *Monitor) Summary() Summary {
 
 	m.forgetSilent()
 	for _, from := range m.senders {
-		summary.Services = append(summary.Services, from.Service)
+		summary.Services = append(summary.Services, from.summary())
 		summary.Suspects += from.Suspects
 	}
 
 	slices.SortFunc(summary.Services, func(a, b Service) int { return strings.Compare(a.Address, b.Address) })
 	return summary
+}
+
+// Alerted returns a channel that is closed when a heartbeat next has suspects, or a new degraded
+// write.
+func (m *Monitor) Alerted() <-chan struct{} {
+	return m.alerted.Next()
 }
 
 // LastDegraded returns when a heartbeat last reported a degraded write, or the zero time.

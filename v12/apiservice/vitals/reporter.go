@@ -9,52 +9,107 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
+	"gostore/common/service"
 )
 
 // Reporter sends the heartbeats of an API service. It is safe for concurrent use.
 type Reporter struct {
-	broker  requester
-	process string
-	address string
-	check   func() error
+	broker    requester
+	process   string
+	address   string
+	checks    []Check
+	selfCheck *fresh.Check
 
 	degradedWrites *metrics.Counter
 	failedReads    *metrics.Counter
 
 	mu          sync.Mutex
+	checked     time.Time // when the last self-check began
 	writeFailed time.Time // zero if the latest write has succeeded
 	failures    failures
 	suspects    map[hash.Hash]bool
-	urgent      chan struct{} // the first suspect does not wait for the next heartbeat
+	urgent      chan struct{} // a self-check and the first suspect do not wait for the next heartbeat
 }
 
 // requester is implemented by rabbitmq.Client.
 type requester interface {
-	Request(ctx context.Context, exchange string, body []byte) (<-chan rabbitmq.Message, error)
+	Notify(ctx context.Context, exchange string, body []byte) (<-chan rabbitmq.Message, error)
 }
 
-// NewReporter returns the reporter of the API service at address. check returns why that cannot
-// serve clients, and must not block.
-func NewReporter(broker requester, address string, check func() error, stats *metrics.Set) *Reporter {
-	return &Reporter{
+// Check is one thing that an API service needs to serve clients.
+type Check struct {
+	Problem func() error          // returns what is known to be wrong, without waiting
+	Refresh func(context.Context) // brings that up to date; nil if it always is
+}
+
+// NewReporter returns the reporter of the API service at address. It reports the first problem of
+// the checks.
+func NewReporter(broker requester, address string, checks []Check, stats *metrics.Set) *Reporter {
+	r := &Reporter{
 		broker:         broker,
 		process:        rand.Text(),
 		address:        address,
-		check:          check,
+		checks:         checks,
+		checked:        time.Now(),
 		degradedWrites: stats.DegradedWrites(),
 		failedReads:    stats.FailedReads(),
 		suspects:       map[hash.Hash]bool{},
 		urgent:         make(chan struct{}, 1),
 	}
+	r.selfCheck = fresh.NewCheck(r.checkSelf, interval)
+	return r
 }
 
 // Run sends a heartbeat every second, until ctx is done.
 func (r *Reporter) Run(ctx context.Context) {
+	background := service.NewGroup(ctx)
+	defer background.Stop()
+	background.Go(r.selfCheck.Run)
+
 	for ctx.Err() == nil {
 		r.beat(ctx)
+	}
+}
+
+// checkSelf refreshes all checks, and sends the result. It never fails.
+func (r *Reporter) checkSelf(ctx context.Context) error {
+	began := time.Now()
+
+	var refreshes sync.WaitGroup
+	for _, check := range r.checks {
+		if check.Refresh != nil {
+			refreshes.Go(func() { check.Refresh(ctx) })
+		}
+	}
+	refreshes.Wait()
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.checked = began
+	r.beatSoon()
+	return nil
+}
+
+// problem returns why this API service cannot serve clients, or nil.
+func (r *Reporter) problem() error {
+	for _, check := range r.checks {
+		if err := check.Problem(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// beatSoon sends the next heartbeat without a pause.
+func (r *Reporter) beatSoon() {
+	select {
+	case r.urgent <- struct{}{}:
+	default: // already signaled
 	}
 }
 
@@ -64,7 +119,7 @@ func (r *Reporter) beat(ctx context.Context) {
 	defer cancel()
 
 	body, _ := json.Marshal(r.nextHeartbeat()) // cannot fail
-	replies, err := r.broker.Request(ctx, exchange, body)
+	replies, err := r.broker.Notify(ctx, exchange, body)
 	if err != nil {
 		<-ctx.Done() // the broker's client logs the cause
 		return
@@ -73,7 +128,11 @@ func (r *Reporter) beat(ctx context.Context) {
 	for {
 		select {
 		case reply := <-replies:
-			r.forgetVerified(reply.Body)
+			if string(reply.Body) == checkRequest {
+				r.selfCheck.Soon()
+			} else {
+				r.forgetVerified(reply.Body)
+			}
 		case <-r.urgent:
 			return
 		case <-ctx.Done():
@@ -88,12 +147,14 @@ func (r *Reporter) nextHeartbeat() heartbeat {
 	beat.KnownFormat = es.Format
 	beat.DegradedWrites = r.degradedWrites.Get()
 	beat.FailedReads = r.failedReads.Get()
-	if err := r.check(); err != nil {
-		beat.Problem = fmt.Sprintf("%.500s", err)
-	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
+	beat.CheckAge = time.Since(r.checked)
+	if err := r.problem(); err != nil {
+		beat.Problem = fmt.Sprintf("%.500s", err)
+	}
 
 	beat.WriteFailed = time.Since(r.writeFailed) < failedWriteAge
 	beat.FailingWith = r.failures.ongoing()
@@ -149,10 +210,7 @@ func (r *Reporter) AddSuspect(blobHash hash.Hash) {
 	defer r.mu.Unlock()
 
 	if len(r.suspects) == 0 {
-		select {
-		case r.urgent <- struct{}{}:
-		default: // already signaled
-		}
+		r.beatSoon()
 	}
 	if len(r.suspects) < maxSuspects {
 		r.suspects[blobHash] = true

@@ -4,6 +4,9 @@
 // A suspect is a blob that an API service could not read or repair. Heartbeats name it until
 // maintenance replies that it has verified the blob's files. So neither a lost message nor a
 // restart of maintenance loses a suspect.
+//
+// An idle API service checks itself once a minute. Maintenance asks for a new check before it
+// reports, with a reply to a heartbeat.
 package vitals
 
 import (
@@ -30,11 +33,18 @@ const (
 	maxMessage = 16 << 10
 )
 
-// heartbeat is the message of an API service. The reply is a list of verified suspects.
+// checkRequest is the reply that asks an API service to check itself.
+const checkRequest = "check"
+
+// heartbeat is the message of an API service. The reply is a list of verified suspects, or a
+// checkRequest.
 type heartbeat struct {
 	Process string `json:"process"` // random, because addresses such as localhost:8888 are not unique
 	State
 	Named hashList `json:"named"` // some of the suspects
+
+	// CheckAge is the age of Problem. Releases before 1.3 send none, and check every second.
+	CheckAge time.Duration `json:"checkAge,omitempty"`
 }
 
 // State is what an API service says about itself. The counters begin at 0 when it starts.

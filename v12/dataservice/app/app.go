@@ -16,7 +16,7 @@ import (
 	"gostore/chapter12/dataservice/probe"
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/temp"
-	"gostore/chapter12/expiry"
+	"gostore/chapter12/notice"
 	"gostore/common/files"
 	"gostore/common/guard"
 	"gostore/common/httpd"
@@ -157,7 +157,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
 	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, fileStore, cfg.orphanAge, log) })
 
-	workers.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, cfg.advertised, cfg.certs) })
+	notices := notice.Sender{Broker: broker, Address: cfg.advertised, Certificates: cfg.certs.Expiries}
+	workers.Go(notices.Run)
 
 	onShards := disk.InUse(maintenance.Handler(fileStore, cfg.advertised, log))
 	routes := httpd.Routes{

@@ -17,7 +17,6 @@ import (
 	"gostore/chapter12/apiservice/vitals"
 	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
-	"gostore/chapter12/expiry"
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/changes"
 	"gostore/chapter12/maintenance/control"
@@ -33,6 +32,7 @@ import (
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/stop"
 	"gostore/chapter12/maintenance/usage"
+	"gostore/chapter12/notice"
 	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
@@ -131,11 +131,11 @@ type program struct {
 	scrubber     *repair.Scrubber
 	prober       *servers.Prober
 	space        *space.Watcher
-	restarts     *inventory.Restarts
+	disks        *inventory.Disks
+	apiServices  *vitals.Monitor
 	quotas       *usage.Worker
-	certificates *expiry.Monitor
+	notices      *notice.Board
 	clocks       *clock.Watcher
-	wrongClocks  *clock.Monitor
 	startup      *startup.Gate
 	clients      *service.Group // goroutines that the workers rely on
 }
@@ -199,14 +199,16 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	state := status.NewState(metadata.MaintenanceDocument("report"), log)
 	counter := rollback.NewCounter(metadata.Counter(), dataServices.Live, dataClient, state, log)
-	commands := control.New(metadata.MaintenanceDocument("pause"), metadata.MaintenanceDocument("scan"), log)
+	commands := newCommands(metadata, log)
+	disks := inventory.NewDisks(dataServices, dataClient)
+	apiServices := vitals.NewMonitor(broker)
 
-	disks, err := journal.NewDisks(broker, dataServices, dataClient.Client, log)
+	journalDisks, err := journal.NewDisks(broker, dataServices, dataClient.Client, log)
 	if err != nil {
 		return err
 	}
 	journalWriter := &journal.Writer{
-		Disks:    disks,
+		Disks:    journalDisks,
 		Metadata: metadata,
 		Check:    counter.Check,
 		Raise:    counter.Raise,
@@ -215,7 +217,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 
 	clocks := clock.NewWatcher(dataServices, dataClient.Date, log)
-	wallClock := &gc.WallClock{Live: dataServices.Live, Date: dataClient.Date, Steady: clocks.Steady}
+	wallClock := &gc.WallClock{DataServices: dataServices, Date: dataClient.Date, Steady: clocks.Steady}
 	sweeper := lifecycle.NewSweeper(metadata, wallClock.Now, cfg.gc.UploadAge, cfg.day, log)
 	sweeper.Stamp = wallClock.Stamp
 	sweeper.TimeReached = clocks.AtLeast
@@ -243,7 +245,8 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		DataServices: dataServices,
 		DataClient:   dataClient,
 		ShardClient:  shardClient.WithReserve(objectstream.HalfReserve),
-		APIServices:  vitals.NewMonitor(broker),
+		Disks:        disks,
+		APIServices:  apiServices,
 		References:   metadata.References(),
 		Metadata:     metadata,
 		Indices:      metadata.Indices(),
@@ -254,8 +257,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Repaired:     stats.Repaired(),
 	}, log)
 
-	certificates := expiry.NewMonitor(broker)
-	wrongClocks := clock.NewMonitor(broker)
+	notices := notice.NewBoard(broker)
 
 	log.Info("starting", "version", service.Version())
 
@@ -264,6 +266,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	defer clients.Stop()
 	clients.Go(broker.Run)
 	clients.Go(dataClient.Probe)
+	clients.Go(clocks.Run)
 
 	p := &program{
 		cfg:          cfg,
@@ -276,13 +279,13 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		collector:    collector,
 		repairer:     repairer,
 		scrubber:     repair.NewScrubber(cfg.scrub, repairer),
-		prober:       &servers.Prober{Metadata: metadata, Broker: broker, Address: cfg.advertised},
-		space:        &space.Watcher{DataServices: dataServices, Used: dataClient.Used, Metadata: metadata},
-		restarts:     inventory.NewRestarts(dataServices.Live, dataClient),
+		prober:       servers.NewProber(metadata, broker, cfg.advertised),
+		space:        space.NewWatcher(dataServices, disks.UsedBytes, metadata),
+		disks:        disks,
+		apiServices:  apiServices,
 		quotas:       usage.NewWorker(metadata, cfg.gc.OrphanAge, log),
-		certificates: certificates,
+		notices:      notices,
 		clocks:       clocks,
-		wrongClocks:  wrongClocks,
 		startup:      startup.NewGate(log),
 		clients:      clients,
 	}
@@ -290,10 +293,24 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return p.runOnce(ctx)
 	}
 
-	clients.Go(func(ctx context.Context) { expiry.Announce(ctx, broker, cfg.advertised, cfg.certs) })
-	clients.Go(clocks.Run)
-	clients.Go(func(ctx context.Context) { clocks.Announce(ctx, broker, "maintenance "+cfg.advertised) })
+	ownNotices := notice.Sender{
+		Broker:       broker,
+		Program:      "maintenance",
+		Address:      cfg.advertised,
+		Certificates: cfg.certs.Expiries,
+		Clock:        clocks,
+	}
+	clients.Go(ownNotices.Run)
 	return p.serve(ctx, cfg, stats, log)
+}
+
+// newCommands returns the commands that an operator writes into the index of maintenance.
+func newCommands(metadata *es.Client, log *slog.Logger) *control.Commands {
+	pause := metadata.MaintenanceDocument("pause")
+	scan := metadata.MaintenanceDocument("scan")
+
+	anyWritten := func(ctx context.Context) (bool, error) { return metadata.AnyWritten(ctx, pause, scan) }
+	return control.New(pause, scan, anyWritten, log)
 }
 
 // serve answers HTTP requests, and works once this program is active. It returns when ctx is done,
@@ -309,19 +326,27 @@ func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, l
 	defer stop(nil)
 
 	document := p.metadata.MaintenanceDocument(standby.DocumentID)
-	checks := standby.Checks{Servers: p.checkServers, DataServices: p.journal.Disks.CheckReachable}
+	checks := standby.Checks{
+		Servers:      p.checkServers,
+		DataServices: p.journal.Disks.CheckReachable,
+		IsWorking:    p.isWorking,
+	}
 	lease := standby.NewLease(document, cfg.advertised, checks, log)
 
 	// Start in the background, so that the server can say what maintenance is waiting for.
 	background := service.NewGroup(ctx)
 	defer background.Stop()
 	background.Go(func(ctx context.Context) {
-		if err := p.startup.Await(ctx, lease.Take); err != nil {
+		take := func(ctx context.Context) error {
+			p.clocks.NoticeJump() // a standby has no poll
+			return lease.Take(ctx)
+		}
+		if err := p.startup.Await(ctx, take); err != nil {
 			return // told to stop
 		}
 
 		background.Go(func(ctx context.Context) { p.work(ctx, cfg, stats) })
-		background.Go(func(ctx context.Context) { p.stopIfTooNew(ctx, stop) })
+		background.Go(func(ctx context.Context) { p.poll(ctx, stop) })
 		err := lease.Hold(ctx)
 		stop(err)
 	})
@@ -345,7 +370,6 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	if err := p.start(ctx); err != nil {
 		return // told to stop
 	}
-	p.clocks.Refresh(ctx) // for the first report
 
 	workers := service.NewGroup(ctx)
 	defer workers.Stop()
@@ -356,7 +380,8 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	workers.Go(p.commands.Pausable(p.scrubber.Run))
 	workers.Go(p.prober.Run)
 	workers.Go(p.space.Run)
-	workers.Go(p.restarts.Run)
+	workers.Go(p.disks.Run)
+	workers.Go(p.followDataServices)
 	workers.Go(p.counter.Run)
 	workers.Go(p.journal.Run)
 	workers.Go(p.quotas.Run)
@@ -380,7 +405,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 // those for the report and for ok-to-stop.
 func (p *program) handler(ctx context.Context, lease *standby.Lease, stats *metrics.Set) http.Handler {
 	report := httpd.Methods{http.MethodGet: p.serveReport}
-	checker := stop.New(p.repairer, p.dataServices, p.prober, p.report)
+	checker := stop.New(p.repairer, p.dataServices, p.prober, p.disks, p.report)
 	okToStop := httpd.Methods{http.MethodPost: checker.Serve}
 	routes := httpd.Routes{
 		"ok-to-stop": httpd.Checked(okToStop, p.startup.Admit),
@@ -413,7 +438,7 @@ func (p *program) runOnce(ctx context.Context) error {
 
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	p.clients.Go(func(context.Context) { p.stopIfTooNew(ctx, stop) })
+	p.clients.Go(func(context.Context) { p.poll(ctx, stop) })
 
 	err := p.commands.RunSteps(ctx, p.collector.RunOnce, p.quotas.RunOnce, p.scrubber.RunOnce, p.repairer.RunOnce)
 	if cause := context.Cause(ctx); errors.Is(cause, es.ErrTooNew) {
@@ -472,6 +497,12 @@ func (p *program) checkReady(ctx context.Context) error {
 		return err
 	}
 	return p.dataServices.Ready()
+}
+
+// isWorking reports whether this program has just used the metadata, the broker and the data services.
+// A round of the journal needs them, and runs whenever the poll fails or the heartbeats change.
+func (p *program) isWorking() bool {
+	return p.journal.IsWorking() && p.dataServices.Ready() == nil
 }
 
 // checkServers returns an error unless the metadata and the broker can be used. That is enough to

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"sync"
 	"time"
 
 	"gostore/chapter12/es"
@@ -12,9 +13,14 @@ import (
 	"gostore/chapter12/maintenance/verdict"
 )
 
-// report gathers the facts about the store, and adds the verdicts on them. It takes at most about a
-// second, whatever hangs: slow questions are asked in the background.
+// refreshTimeout is how long a report waits for new facts.
+const refreshTimeout = 2 * time.Second
+
+// report gathers the facts about the store, and adds the verdicts on them. It takes at most about three
+// seconds, whatever hangs: slow questions go on in the background, and old facts are not evidence.
 func (p *program) report(ctx context.Context) status.Report {
+	p.refresh(ctx)
+
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 
@@ -23,14 +29,14 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.ScanInterval = p.cfg.scrub.Interval
 	report.PassInterval = p.cfg.gc.OrphanAge
 	report.Elasticsearch, report.RabbitMQ = p.prober.Latest()
-	report.Restarts = p.restarts.Latest()
-	report.Warnings = p.certificates.Warnings()
+	report.Restarts = p.disks.Restarts.Latest()
+	report.Warnings = p.notices.Warnings()
 	if inIndex := p.metadata.LastRemoval(); inIndex.After(report.LastRemoval) {
 		report.LastRemoval = inIndex
 	}
 
 	report.Clocks = p.clocks.Latest()
-	report.WrongClocks = p.wrongClocks.Wrong()
+	report.WrongClocks = p.notices.WrongClocks()
 	if jump := p.clocks.Steady.Jump(); jump != 0 {
 		report.Warnings = append(report.Warnings, fmt.Sprintf(
 			"the clock of maintenance %s has jumped, and is %v the time that decides what expires: "+
@@ -50,6 +56,29 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)
 	return report
+}
+
+// refresh fetches the facts that an idle store lets grow old.
+func (p *program) refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+
+	refreshes := []func(context.Context){
+		p.disks.Refresh,
+		p.clocks.Refresh,
+		p.apiServices.Refresh,
+		p.prober.RefreshElasticsearch,
+		p.prober.RefreshRabbitMQ,
+		p.space.Refresh,
+		p.journal.Refresh,
+		p.commands.Refresh,
+	}
+
+	var running sync.WaitGroup
+	for _, refresh := range refreshes {
+		running.Go(func() { refresh(ctx) })
+	}
+	running.Wait()
 }
 
 // serveReport handles GET /report.

@@ -10,15 +10,22 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/fresh"
 )
 
-// Commands knows the operator's latest commands. It is safe for concurrent use, but only one
-// goroutine at a time may call Poll or Run.
+// retryPause is the pause after a poll that has failed.
+const retryPause = time.Second
+
+// Commands knows the operator's latest commands. It is safe for concurrent use, but Poll must not
+// be called once Run has been.
 type Commands struct {
 	pause watcher
 	scan  watcher
 	log   *slog.Logger
+
+	anyWritten func(context.Context) (bool, error)
+	check      *fresh.Check
+	changed    fresh.Signal
 }
 
 // document is implemented by es.Document.
@@ -27,13 +34,14 @@ type document interface {
 	Save(ctx context.Context, v any) error
 }
 
-// New returns the commands that "admin pause" and "admin scan" write into these documents.
-func New(pause, scan document, log *slog.Logger) *Commands {
-	return &Commands{
-		pause: watcher{document: pause},
-		scan:  watcher{document: scan},
-		log:   log,
-	}
+// New returns the commands that "admin pause" and "admin scan" write into these documents. anyWritten
+// reports whether one of them was written since it was loaded or saved.
+func New(pause, scan document, anyWritten func(context.Context) (bool, error), log *slog.Logger) *Commands {
+	c := &Commands{log: log, anyWritten: anyWritten}
+	c.pause = watcher{document: pause, changed: &c.changed}
+	c.scan = watcher{document: scan, changed: &c.changed}
+	c.check = fresh.NewCheck(c.pollIfNeeded, retryPause)
+	return c
 }
 
 // Poll reads the commands. If one document cannot be read, the other one still takes effect.
@@ -43,18 +51,35 @@ func (c *Commands) Poll(ctx context.Context) error {
 	return errors.Join(pauseErr, scanErr)
 }
 
-// Run polls every second, until ctx is done.
-func (c *Commands) Run(ctx context.Context) {
-	for {
-		task.Sleep(ctx, time.Second)
-		if ctx.Err() != nil {
-			return
+// pollIfNeeded is like Poll, but sends only one request while there is nothing new.
+func (c *Commands) pollIfNeeded(ctx context.Context) error {
+	if c.pause.isSettled && c.scan.isSettled {
+		if isWritten, err := c.anyWritten(ctx); err == nil && !isWritten {
+			return nil
 		}
-
-		// The error is ignored. A pause ends even if polls fail, and a failure of the index is
-		// logged when maintenance saves its report there.
-		_ = c.Poll(ctx)
 	}
+	return c.Poll(ctx)
+}
+
+// Run polls whenever that is asked for, until ctx is done. It logs no error. A pause ends even if polls
+// fail, and a failure of the index is logged when maintenance saves its report there.
+func (c *Commands) Run(ctx context.Context) {
+	c.check.Run(ctx)
+}
+
+// PollSoon starts a poll, and does not wait for it.
+func (c *Commands) PollSoon() {
+	c.check.Soon()
+}
+
+// Refresh waits for a new poll, unless they fail.
+func (c *Commands) Refresh(ctx context.Context) {
+	c.check.Refresh(ctx, 0)
+}
+
+// Changed returns a channel that is closed when the next command arrives.
+func (c *Commands) Changed() <-chan struct{} {
+	return c.changed.Next()
 }
 
 // ScanID returns the ID of the latest command to scan, or "".
@@ -129,8 +154,16 @@ func (c *Commands) RunSteps(ctx context.Context, steps ...func(context.Context) 
 
 // awaitPause returns when there is a pause, or when ctx is done.
 func (c *Commands) awaitPause(ctx context.Context) {
-	for !c.isPaused() && ctx.Err() == nil {
-		task.Sleep(ctx, 50*time.Millisecond)
+	for ctx.Err() == nil {
+		changed := c.Changed()
+		if c.isPaused() {
+			return
+		}
+
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
 	}
 }
 
@@ -140,8 +173,12 @@ func (c *Commands) awaitResume(ctx context.Context) {
 		c.log.Info("waiting", "for", `the end of the pause, or "gostore-admin resume"`)
 	}
 
-	for c.isPaused() && ctx.Err() == nil {
-		task.Sleep(ctx, 100*time.Millisecond)
+	for ctx.Err() == nil {
+		changed := c.Changed()
+		if !c.isPaused() {
+			return
+		}
+		fresh.Wait(ctx, changed, c.PauseLeft())
 	}
 }
 
@@ -156,7 +193,9 @@ type command struct {
 
 // watcher follows the commands in one document.
 type watcher struct {
-	document document
+	document  document
+	changed   *fresh.Signal
+	isSettled bool // the last poll has left nothing to write; only polls use it
 
 	mu  sync.Mutex
 	id  string    // of the latest command
@@ -165,15 +204,19 @@ type watcher struct {
 
 // poll reads the command. It writes back that it has seen it, and how much of its time is left.
 func (w *watcher) poll(ctx context.Context) error {
+	w.isSettled = false
+
 	var saved command
 	if err := w.document.Load(ctx, &saved); err != nil {
 		return err
 	}
 	if saved.ID == "" {
+		w.isSettled = true
 		return nil // no command yet
 	}
 
 	w.startIfNew(saved)
+	w.isSettled = saved.Seen && saved.Left <= 0
 
 	left := w.timeLeft()
 	if left < saved.Left || !saved.Seen {
@@ -191,6 +234,7 @@ func (w *watcher) startIfNew(saved command) {
 	if saved.ID != w.id {
 		w.id = saved.ID
 		w.end = time.Now().Add(saved.Left)
+		w.changed.Notify()
 	}
 }
 

@@ -17,9 +17,9 @@ import (
 // WallClock tells the time only if most data services confirm it. It is not safe for concurrent
 // use.
 type WallClock struct {
-	Live   func() ([]string, error) // returns the addresses of the data services
-	Date   clock.DateFunc
-	Steady *clock.Steady
+	DataServices clock.DataServices
+	Date         clock.DateFunc
+	Steady       *clock.Steady
 
 	checkedAt time.Time // when the latest check began; zero if it has failed
 	steadyAt  time.Time // the same moment, according to Steady
@@ -55,18 +55,17 @@ func (w *WallClock) Stamp() time.Time {
 	return now
 }
 
-// check returns an error unless most of the live data services agree with this machine's clock. The
+// check returns an error unless most data services agree with this machine's clock. The
 // result decides whether Now tells the time.
 func (w *WallClock) check(ctx context.Context) error {
 	w.checkedAt = time.Time{}
 	w.steadyAt = time.Time{}
 
-	addresses, err := w.Live()
-	if err != nil {
+	if _, err := w.DataServices.Live(); err != nil {
 		return fmt.Errorf("cannot check the clock: %w", err)
 	}
 
-	comparison := clock.Compare(ctx, addresses, w.Date)
+	comparison := clock.Compare(ctx, w.DataServices, w.Date)
 	if !comparison.IsConfirmed() {
 		agreeing := comparison.NumAgreeing()
 		differing := len(comparison.Offsets) - agreeing

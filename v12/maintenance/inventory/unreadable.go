@@ -1,13 +1,12 @@
 package inventory
 
 import (
-	"context"
 	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
 
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/apiservice/objectstream"
 	"gostore/common/hash"
 )
 
@@ -19,17 +18,17 @@ const unreadablePrefix = "unreadable "
 // so it is evidence neither that a shard exists nor that it is gone.
 type Unreadable map[string][]string
 
-// partitionReader is implemented by objectstream.Client.
-type partitionReader interface {
-	Unreadable(ctx context.Context, address string) ([]string, error)
-}
-
-// ReadUnreadable asks data services which partitions they know to be unreadable. Each one that
-// responds gets an entry, which is usually empty. Only a list finds all of these partitions.
-func ReadUnreadable(ctx context.Context, dataClient partitionReader, addresses []string) Unreadable {
-	return task.FanOut(addresses, func(address string) ([]string, error) {
-		return dataClient.Unreadable(ctx, address)
-	})
+// Split returns the clocks in the statuses of data services, and the partitions that these know to be
+// unreadable. Each data service gets an entry, which is usually empty. Only a list finds all of these
+// partitions.
+func Split(statuses map[string]objectstream.Status) (Clocks, Unreadable) {
+	clocks := Clocks{}
+	unreadable := Unreadable{}
+	for address, status := range statuses {
+		clocks[address] = status.Clock
+		unreadable[address] = status.Unreadable
+	}
+	return clocks, unreadable
 }
 
 // Any reports whether some data service has an unreadable partition.

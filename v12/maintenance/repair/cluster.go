@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/maintenance/inventory"
 	"gostore/chapter12/maintenance/plan"
@@ -36,6 +37,7 @@ type clusterState struct {
 type observer struct {
 	dataServices dataServices
 	dataClient   queryClient
+	disks        disks
 	state        *status.State
 	deadAge      time.Duration
 }
@@ -44,6 +46,7 @@ func newObserver(cfg Config, parts Parts) *observer {
 	return &observer{
 		dataServices: parts.DataServices,
 		dataClient:   parts.DataClient,
+		disks:        parts.Disks,
 		state:        parts.State,
 		deadAge:      cfg.DeadAge,
 	}
@@ -58,28 +61,26 @@ func (o *observer) observe(ctx context.Context) (*clusterState, error) {
 		expected:   report.Expected(o.deadAge),
 		damaged:    report.Damaged,
 		numCorrupt: report.Corrupt,
+		usedBytes:  map[string]int64{},
 		unreadable: inventory.Unreadable{},
 	}
 
-	clocks, err := inventory.ReadClocks(ctx, o.dataServices.Live, o.dataClient)
+	live, err := o.dataServices.Live()
 	if err != nil {
 		return cluster, err
 	}
-	cluster.clocks = clocks
-	up := clocks.Addresses()
 
-	// Ask about a name that no shard has, and so is never in use. A refusal then means that the
-	// data service cannot delete at all.
-	canDelete := task.FanOut(up, func(address string) (bool, error) {
-		err := o.dataClient.MayRemove(ctx, address, "unused")
-		return err == nil, nil
+	statuses := task.FanOut(live, func(address string) (objectstream.Status, error) {
+		return o.disks.Probe(ctx, address)
 	})
+	cluster.clocks, cluster.unreadable = inventory.Split(statuses)
+	up := cluster.clocks.Addresses()
 
-	cluster.usedBytes = task.FanOut(up, func(address string) (int64, error) {
-		return o.dataClient.Used(ctx, address)
-	})
-
-	cluster.unreadable.Add(inventory.ReadUnreadable(ctx, o.dataClient, up))
+	canDelete := map[string]bool{}
+	for address, status := range statuses {
+		canDelete[address] = status.Disk.CanDelete
+		cluster.usedBytes[address] = status.Disk.Used
+	}
 
 	for _, address := range cluster.upOrExpected() {
 		cluster.addService(&plan.Service{
@@ -119,8 +120,15 @@ func (o *observer) locate(ctx context.Context, cluster *clusterState, blobHash h
 // data services that have stopped, restarted or lost a partition, and the files that were found
 // corrupt.
 func (o *observer) changesSince(ctx context.Context, cluster *clusterState) (failures int, changed bool) {
-	// The error is ignored, because it leaves clocks empty: no data service is known to be up.
-	clocks, _ := inventory.ReadClocks(ctx, o.dataServices.Live, o.dataClient)
+	live, err := o.dataServices.Live()
+	if err != nil {
+		live = nil // no data service is known to be up
+	}
+
+	statuses := task.FanOut(live, func(address string) (objectstream.Status, error) {
+		return o.dataClient.Status(ctx, address)
+	})
+	clocks, unreadable := inventory.Split(statuses)
 
 	newlyCorrupt := max(o.state.Get().Corrupt-cluster.numCorrupt, 0)
 	failures = cluster.clocks.NumStopped(clocks) + int(newlyCorrupt)
@@ -128,7 +136,7 @@ func (o *observer) changesSince(ctx context.Context, cluster *clusterState) (fai
 		return failures, true
 	}
 
-	if failures, changed := o.partitionChanges(ctx, cluster); changed {
+	if failures, changed := cluster.partitionChanges(unreadable); changed {
 		return failures, true
 	}
 

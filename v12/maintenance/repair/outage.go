@@ -202,8 +202,7 @@ func (r *Repairer) doubtIfWorse(safety plan.Safety) {
 	needsDomain := report.DomainMayFail && !safety.Domain
 
 	if safety.Services < report.MayFail || needsDomain {
-		now := time.Now()
-		r.lastFinding.Store(&now)
+		r.noteFinding()
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 type Parts struct {
 	DataServices dataServices
 	DataClient   dataClient
+	Disks        disks
 	ShardClient  shardClient
 	APIServices  apiServices
 	References   references
@@ -42,6 +43,12 @@ type dataServices interface {
 	Waiting() []string
 	Map() *placement.Map
 	Sync(ctx context.Context) error
+	Changed() <-chan struct{}
+}
+
+// disks is implemented by inventory.Disks.
+type disks interface {
+	Probe(ctx context.Context, address string) (objectstream.Status, error)
 }
 
 // apiServices is implemented by vitals.Monitor.
@@ -50,6 +57,7 @@ type apiServices interface {
 	LastDegraded() time.Time
 	TakeSuspects() map[string][]hash.Hash
 	MarkVerified(process string, blobHash hash.Hash)
+	Alerted() <-chan struct{}
 }
 
 // dataClient is implemented by objectstream.Client.
@@ -60,12 +68,9 @@ type dataClient interface {
 
 // queryClient has the requests with which a pass learns the state of a data service.
 type queryClient interface {
-	Clock(ctx context.Context, address string) (string, error)
-	MayRemove(ctx context.Context, address, name string) error
+	Status(ctx context.Context, address string) (objectstream.Status, error)
 	List(ctx context.Context, address, after string) (io.ReadCloser, error)
 	Shards(ctx context.Context, address string, blobHash hash.Hash) ([]int, error)
-	Used(ctx context.Context, address string) (int64, error)
-	Unreadable(ctx context.Context, address string) ([]string, error)
 }
 
 // fileClient has the requests with which the executor works on single shard files.
@@ -126,6 +131,7 @@ type commands interface {
 	UntilPause(ctx context.Context, work func(context.Context)) (finished bool)
 	PauseLeft() time.Duration
 	ScanID() string
+	Changed() <-chan struct{}
 }
 
 // journalWriter is implemented by journal.Writer.

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/task"
 )
@@ -59,6 +60,7 @@ type Repairer struct {
 	movesInterrupted bool // a repair has interrupted the last moves
 
 	lastFinding atomic.Pointer[time.Time] // when a suspect last turned out to be damaged
+	outdated    fresh.Signal              // a finding or a report has shown that the count is outdated
 
 	// mu makes the fields below and the health in the report change together.
 	mu             sync.Mutex
@@ -144,8 +146,12 @@ func (r *Repairer) awaitNextPass(ctx context.Context, wait time.Duration, scansB
 	due := time.Now().Add(min(wait, r.cfg.MaxInterval))
 	earliest := time.Now().Add(countSpacing * r.countTook) // degraded writes may never stop
 
+	interval := min(time.Second, r.cfg.MaxInterval)
+	task.Sleep(ctx, interval)
+
 	for ctx.Err() == nil && time.Now().Before(due) {
-		task.Sleep(ctx, min(time.Second, r.cfg.MaxInterval))
+		news := r.nextNews()
+		isDoubted := passErr == nil && r.isDoubted(r.parts.State.Get().Counted)
 
 		if r.parts.State.Get().Scans != scansBefore {
 			return
@@ -153,7 +159,7 @@ func (r *Repairer) awaitNextPass(ctx context.Context, wait time.Duration, scansB
 		if r.observer.hasChanged(ctx, r.lastCluster) || r.observer.hasWaitEnded(r.lastCluster) {
 			return
 		}
-		if passErr == nil && time.Now().After(earliest) && r.isDoubted(r.parts.State.Get().Counted) {
+		if isDoubted && time.Now().After(earliest) {
 			return
 		}
 		if passErr == nil && r.isCountOverdue() { // the clock has jumped, or the machine has slept
@@ -162,6 +168,45 @@ func (r *Repairer) awaitNextPass(ctx context.Context, wait time.Duration, scansB
 		if r.mayResume(ctx, passErr) {
 			return
 		}
+
+		task.Sleep(ctx, interval)
+
+		// In these cases, a pass may become due without any news.
+		mustPoll := passErr != nil || isDoubted || r.wasPaused || !r.lastCluster.allRespond()
+		if !mustPoll {
+			news.await(ctx, min(time.Until(due), fresh.RestInterval))
+		}
+	}
+}
+
+// news has a channel for each kind of event that may make a pass due.
+type news struct {
+	dataServices <-chan struct{}
+	apiServices  <-chan struct{}
+	state        <-chan struct{}
+	outdated     <-chan struct{}
+}
+
+func (r *Repairer) nextNews() news {
+	return news{
+		dataServices: r.parts.DataServices.Changed(),
+		apiServices:  r.parts.APIServices.Alerted(),
+		state:        r.parts.State.Changed(),
+		outdated:     r.outdated.Next(),
+	}
+}
+
+// await returns after an event, after limit, or when ctx is done.
+func (n news) await(ctx context.Context, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+
+	select {
+	case <-n.dataServices:
+	case <-n.apiServices:
+	case <-n.state:
+	case <-n.outdated:
+	case <-ctx.Done():
 	}
 }
 

@@ -57,6 +57,7 @@ func (r *Repairer) markIfStale(ctx context.Context, report *status.Report, clust
 	failures, changed := r.observer.changesSince(ctx, cluster)
 	if changed || isIncomplete {
 		report.MarkStale(failures)
+		r.outdated.Notify()
 	}
 
 	// Some blob is probably less safe than promised. Only the next count can tell by how much.
@@ -102,6 +103,7 @@ func (r *Repairer) applyHeartbeats(report *status.Report) {
 		last := r.parts.DataServices.Last(address)
 		entry.Free = last.Free
 		entry.Heard = last.Heard
+		entry.Probed = last.Probed
 		if last.Heard.IsZero() {
 			entry.State = "down"
 		} else if entry.State == "up" && last.IsRetiring() {

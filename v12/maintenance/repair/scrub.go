@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/chapter12/maintenance/inventory"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/task"
@@ -63,6 +64,8 @@ func NewScrubber(cfg ScrubConfig, repairer *Repairer) *Scrubber {
 // Run scans the store whenever a scan is due, until ctx is done.
 func (s *Scrubber) Run(ctx context.Context) {
 	for ctx.Err() == nil {
+		commanded := s.commands.Changed() // an operator may ask for a scan at any time
+
 		err := s.RunOnce(ctx)
 		if err != nil && ctx.Err() == nil {
 			s.log.Warn("scan interrupted", "error", err)
@@ -71,8 +74,14 @@ func (s *Scrubber) Run(ctx context.Context) {
 			continue
 		}
 
-		untilDue := s.interval - time.Since(s.state.Get().ScanBegan)
-		task.Sleep(ctx, min(untilDue, time.Second)) // an operator may ask for a scan at any time
+		report := s.state.Get()
+		pause := fresh.RestInterval
+		if report.ScanGap.IsOpen() {
+			pause = time.Second // a data service may come back at any time
+		}
+
+		untilDue := s.interval - time.Since(report.ScanBegan)
+		fresh.Wait(ctx, commanded, min(untilDue, pause))
 	}
 }
 

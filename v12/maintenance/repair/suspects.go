@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/chapter12/maintenance/task"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
@@ -17,7 +18,7 @@ import (
 // suspects, and notes the results as a scan would.
 
 const (
-	// suspectsPause is the pause between two looks at the heartbeats.
+	// suspectsPause is the shortest pause between two looks at the heartbeats.
 	suspectsPause = 200 * time.Millisecond
 	// The pause between two reads of the lost blobs doubles from minLostPause to maxLostPause.
 	minLostPause = 2 * time.Second
@@ -28,6 +29,8 @@ const (
 // so it goes on during a pause. It may run concurrently with Run.
 func (r *Repairer) VerifySuspects(ctx context.Context) {
 	for ctx.Err() == nil {
+		alerted := r.parts.APIServices.Alerted()
+
 		for process, suspects := range r.parts.APIServices.TakeSuspects() {
 			verified, err := r.verifyBlobs(ctx, suspects)
 			if err != nil && ctx.Err() == nil {
@@ -40,6 +43,7 @@ func (r *Repairer) VerifySuspects(ctx context.Context) {
 		}
 
 		task.Sleep(ctx, suspectsPause)
+		fresh.Wait(ctx, alerted, fresh.RestInterval)
 	}
 }
 
@@ -91,10 +95,16 @@ func (r *Repairer) verifyBlob(ctx context.Context, cluster *clusterState, blob e
 	report := r.parts.State.Get()
 	isKnown := report.ListsAsLost(describeBlob(job, nil))
 	if job.Safety().Services < rs.ParityShards && !isKnown {
-		now := time.Now()
-		r.lastFinding.Store(&now)
+		r.noteFinding()
 	}
 	return nil
+}
+
+// noteFinding asks for a new count, because a blob is less safe than the last one says.
+func (r *Repairer) noteFinding() {
+	now := time.Now()
+	r.lastFinding.Store(&now)
+	r.outdated.Notify()
 }
 
 // isDoubted reports whether a count that began at this time may have missed a degraded write, or
@@ -120,9 +130,19 @@ func (r *Repairer) rereadLost(ctx context.Context, lost []hash.Hash) {
 	pause := minLostPause
 	due := time.Now().Add(pause)
 
-	for ctx.Err() == nil && slices.Equal(lost, r.lostToCorruption()) {
+	for ctx.Err() == nil {
 		task.Sleep(ctx, time.Second)
-		if len(lost) == 0 || time.Now().Before(due) {
+
+		changed := r.parts.State.Changed()
+		if !slices.Equal(lost, r.lostToCorruption()) {
+			return
+		}
+		if len(lost) == 0 {
+			fresh.Wait(ctx, changed, fresh.RestInterval)
+			continue
+		}
+		if time.Now().Before(due) {
+			fresh.Wait(ctx, changed, time.Until(due))
 			continue
 		}
 

@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"context"
 	"slices"
 
 	"gostore/chapter12/maintenance/inventory"
@@ -42,16 +41,17 @@ func (c *clusterState) awaitsPartitionIn(from, to string) bool {
 	return false
 }
 
-// partitionChanges reports whether other partitions are unreadable than cluster says. failures
+// partitionChanges reports whether other partitions are unreadable than c says. failures
 // counts the data services that have a new one.
-func (o *observer) partitionChanges(ctx context.Context, cluster *clusterState) (failures int, changed bool) {
-	current := inventory.ReadUnreadable(ctx, o.dataClient, cluster.clocks.Addresses())
-
+func (c *clusterState) partitionChanges(current inventory.Unreadable) (failures int, changed bool) {
 	for address, partitions := range current {
-		if !slices.Equal(partitions, cluster.unreadable[address]) {
+		if _, wasUp := c.clocks[address]; !wasUp {
+			continue
+		}
+		if !slices.Equal(partitions, c.unreadable[address]) {
 			changed = true
 		}
-		if !cluster.unreadable.Includes(inventory.Unreadable{address: partitions}) {
+		if !c.unreadable.Includes(inventory.Unreadable{address: partitions}) {
 			failures++
 		}
 	}

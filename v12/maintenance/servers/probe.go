@@ -2,6 +2,7 @@ package servers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,59 +10,89 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/fresh"
 	"gostore/common/rabbitmq"
 )
 
 const (
 	probeTimeout = 6 * time.Second
 
-	// A broker logs every connection, so a healthy cluster of brokers is probed less often.
-	probeInterval  = time.Second
-	brokerInterval = 5 * time.Second
+	// maxAge is how long a probe counts. A broker logs every connection, so that of a healthy cluster
+	// of brokers counts longer.
+	maxAge        = time.Second
+	maxBrokersAge = 5 * time.Second
 )
 
-// Prober examines both servers. Set all exported fields. It is safe for concurrent use.
+var errUnhealthy = errors.New("the server has a problem")
+
+// Prober examines both servers. It is safe for concurrent use.
 type Prober struct {
-	Metadata *es.Client
-	Broker   *rabbitmq.Client
-	Address  string // of this program; it says which machine "localhost" is
+	Address string // of this program; it says which machine "localhost" is
+
+	metadata *es.Client
+	broker   *rabbitmq.Client
+
+	// There are two, so that a server which hangs does not delay the other.
+	elasticsearchCheck *fresh.Check
+	rabbitMQCheck      *fresh.Check
 
 	mu            sync.Mutex
 	elasticsearch Facts
 	rabbitMQ      Facts
 }
 
-// Latest returns the last results of Run, without waiting.
+// NewProber returns the prober of the program at address.
+func NewProber(metadata *es.Client, broker *rabbitmq.Client, address string) *Prober {
+	p := &Prober{Address: address, metadata: metadata, broker: broker}
+	p.elasticsearchCheck = p.newCheck(p.probeElasticsearch, &p.elasticsearch)
+	p.rabbitMQCheck = p.newCheck(p.probeRabbitMQ, &p.rabbitMQ)
+	return p
+}
+
+// newCheck returns a check that stores the results of probe in latest.
+func (p *Prober) newCheck(probe func(context.Context) Facts, latest *Facts) *fresh.Check {
+	do := func(ctx context.Context) error {
+		facts := probe(ctx)
+
+		p.mu.Lock()
+		defer p.mu.Unlock()
+
+		*latest = facts
+		if len(facts.Problems()) > 0 {
+			return errUnhealthy
+		}
+		return nil
+	}
+	return fresh.NewCheck(do, maxAge)
+}
+
+// Latest returns the last results, without waiting.
 func (p *Prober) Latest() (elasticsearch, rabbitMQ Facts) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.elasticsearch, p.rabbitMQ
 }
 
-// Run probes both servers regularly, until ctx is done. One that hangs does not delay the other.
+// Run probes both servers whenever that is asked for, until ctx is done.
 func (p *Prober) Run(ctx context.Context) {
 	var loops sync.WaitGroup
-	loops.Go(func() { p.repeat(ctx, p.probeElasticsearch, &p.elasticsearch, probeInterval) })
-	loops.Go(func() { p.repeat(ctx, p.probeRabbitMQ, &p.rabbitMQ, brokerInterval) })
+	loops.Go(func() { p.elasticsearchCheck.Run(ctx) })
+	loops.Go(func() { p.rabbitMQCheck.Run(ctx) })
 	loops.Wait()
 }
 
-// repeat stores the results of probe in latest. interval is the pause for a healthy cluster.
-func (p *Prober) repeat(ctx context.Context, probe func(context.Context) Facts, latest *Facts, interval time.Duration) {
-	for ctx.Err() == nil {
-		facts := probe(ctx)
+// RefreshElasticsearch brings the first result of Latest up to date.
+func (p *Prober) RefreshElasticsearch(ctx context.Context) {
+	p.elasticsearchCheck.Refresh(ctx, maxAge)
+}
 
-		p.mu.Lock()
-		*latest = facts
-		p.mu.Unlock()
-
-		if facts.Nodes > 1 && len(facts.Problems()) == 0 {
-			task.Sleep(ctx, interval)
-		} else {
-			task.Sleep(ctx, probeInterval)
-		}
+// RefreshRabbitMQ brings the second result of Latest up to date.
+func (p *Prober) RefreshRabbitMQ(ctx context.Context) {
+	age := maxAge
+	if _, last := p.Latest(); last.Nodes > 1 {
+		age = maxBrokersAge
 	}
+	p.rabbitMQCheck.Refresh(ctx, age)
 }
 
 func (p *Prober) probeRabbitMQ(ctx context.Context) Facts {
@@ -70,10 +101,10 @@ func (p *Prober) probeRabbitMQ(ctx context.Context) Facts {
 	defer cancel()
 
 	// AMQP does not list the nodes of a cluster, so we know only those in our own list.
-	nodes := p.listedNodes(ctx, "RabbitMQ", p.Broker.Probe(probing))
+	nodes := p.listedNodes(ctx, "RabbitMQ", p.broker.Probe(probing))
 	listed := quorum{name: "nodes in RABBITMQ_SERVER", nodes: nodes, need: majority(len(nodes))}
 
-	return Facts{Checked: began, Nodes: len(nodes), Err: p.Broker.Ready(), quorums: []quorum{listed}}
+	return Facts{Checked: began, Nodes: len(nodes), Err: p.broker.Ready(), quorums: []quorum{listed}}
 }
 
 func (p *Prober) probeElasticsearch(ctx context.Context) Facts {
@@ -84,8 +115,8 @@ func (p *Prober) probeElasticsearch(ctx context.Context) Facts {
 	// A silent node of the list uses up the whole timeout, so ask the cluster meanwhile.
 	var nodes []node
 	var listing sync.WaitGroup
-	listing.Go(func() { nodes = p.listedNodes(ctx, "Elasticsearch", p.Metadata.ProbeNodes(probing)) })
-	cluster, err := p.Metadata.Cluster(probing)
+	listing.Go(func() { nodes = p.listedNodes(ctx, "Elasticsearch", p.metadata.ProbeNodes(probing)) })
+	cluster, err := p.metadata.Cluster(probing)
 	listing.Wait()
 
 	// The list may name only two nodes of three, so half of it is enough.

@@ -11,72 +11,71 @@ import (
 
 	"gostore/chapter12/apiservice/heartbeat"
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/fresh"
 )
 
 const (
-	interval = 5 * time.Second
-	timeout  = 6 * time.Second
+	maxAge  = 5 * time.Second
+	timeout = 6 * time.Second
 
 	watermarksAge = time.Minute // they rarely change, and reading them is expensive
 )
 
-// Watcher measures the disks regularly. A count of the shards does that too, but may be an hour
-// old. Set all exported fields. Warnings may be called while Run runs.
+// Watcher finds the disks that are short of space. A count of the shards measures them too, but may be
+// an hour old. It is safe for concurrent use.
 type Watcher struct {
-	DataServices dataServices
-	Used         func(ctx context.Context, address string) (int64, error) // asks a data service
-	Metadata     *es.Client
+	dataServices dataServices
+	usedBytes    func() map[string]int64
+	metadata     *es.Client
+	check        *fresh.Check // of Elasticsearch
 
-	// Only Run uses these two.
+	// Only the check uses these two.
 	watermarks     es.Watermarks
 	watermarksRead time.Time
 
-	mu       sync.Mutex
-	warnings []string
+	mu              sync.Mutex
+	ofElasticsearch []string // warnings
 }
 
 // dataServices is implemented by members.Members.
 type dataServices interface {
-	Live() ([]string, error)
 	Last(address string) heartbeat.Beat
 }
 
-// Warnings returns the last results of Run, without waiting.
+// NewWatcher returns a watcher. usedBytes returns what is in use on the disks of the data services
+// that respond, by address.
+func NewWatcher(dataServices dataServices, usedBytes func() map[string]int64, metadata *es.Client) *Watcher {
+	w := &Watcher{dataServices: dataServices, usedBytes: usedBytes, metadata: metadata}
+	w.check = fresh.NewCheck(w.checkElasticsearch, maxAge)
+	return w
+}
+
+// Warnings returns what is known, without waiting.
 func (w *Watcher) Warnings() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	return w.warnings
+	return slices.Concat(w.warnOfDataServices(), w.ofElasticsearch)
 }
 
-// Run measures the disks until ctx is done.
+// Run measures the disks of Elasticsearch whenever that is asked for, until ctx is done.
 func (w *Watcher) Run(ctx context.Context) {
-	for ctx.Err() == nil {
-		warnings := slices.Concat(w.checkDataServices(ctx), w.checkElasticsearch(ctx))
-
-		w.mu.Lock()
-		w.warnings = warnings
-		w.mu.Unlock()
-
-		task.Sleep(ctx, interval)
-	}
+	w.check.Run(ctx)
 }
 
-// checkDataServices returns at most one warning. It skips the data services that do not respond,
-// because the check "disks" reports those.
-func (w *Watcher) checkDataServices(ctx context.Context) []string {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+// Refresh brings the warnings about Elasticsearch up to date.
+func (w *Watcher) Refresh(ctx context.Context) {
+	w.check.Refresh(ctx, maxAge)
+}
 
-	live, _ := w.DataServices.Live() // while the broker is down, the known ones will do
-	usedBytes := task.FanOut(live, func(address string) (int64, error) {
-		return w.Used(ctx, address)
-	})
+// warnOfDataServices returns at most one warning. It skips the data services that do not respond,
+// because the check "disks" reports those.
+func (w *Watcher) warnOfDataServices() []string {
+	usedBytes := w.usedBytes()
 
 	var short []string
 	for _, address := range slices.Sorted(maps.Keys(usedBytes)) {
-		last := w.DataServices.Last(address)
+		last := w.dataServices.Last(address)
 		if last.Heard.IsZero() || last.IsRetiring() {
 			continue
 		}
@@ -91,16 +90,26 @@ func (w *Watcher) checkDataServices(ctx context.Context) []string {
 	return warnOf("data services", short, "When disks are full")
 }
 
-// checkElasticsearch returns at most one warning.
-func (w *Watcher) checkElasticsearch(ctx context.Context) []string {
+// checkElasticsearch measures the disks of Elasticsearch, and stores the warning.
+func (w *Watcher) checkElasticsearch(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
 	indexDisks, err := w.measureElasticsearch(ctx)
-	if err != nil {
-		return []string{fmt.Sprintf("the usable space of Elasticsearch is unknown: %v", err)}
-	}
 
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if err != nil {
+		w.ofElasticsearch = []string{fmt.Sprintf("the usable space of Elasticsearch is unknown: %v", err)}
+		return err
+	}
+	w.ofElasticsearch = warnOfElasticsearch(indexDisks)
+	return nil
+}
+
+// warnOfElasticsearch returns at most one warning.
+func warnOfElasticsearch(indexDisks []es.Disk) []string {
 	var short []string
 	for _, indexDisk := range indexDisks {
 		disk := Disk{Used: indexDisk.Used, Free: indexDisk.Free}
@@ -114,7 +123,7 @@ func (w *Watcher) checkElasticsearch(ctx context.Context) []string {
 // measureElasticsearch returns the disks of Elasticsearch.
 func (w *Watcher) measureElasticsearch(ctx context.Context) ([]es.Disk, error) {
 	if time.Since(w.watermarksRead) > watermarksAge {
-		watermarks, err := w.Metadata.Watermarks(ctx)
+		watermarks, err := w.metadata.Watermarks(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -122,7 +131,7 @@ func (w *Watcher) measureElasticsearch(ctx context.Context) ([]es.Disk, error) {
 		w.watermarksRead = time.Now()
 	}
 
-	disks, err := w.Metadata.Disks(ctx, w.watermarks)
+	disks, err := w.metadata.Disks(ctx, w.watermarks)
 	if err != nil {
 		w.watermarksRead = time.Time{} // Elasticsearch may come back with other settings
 	}

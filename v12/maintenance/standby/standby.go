@@ -59,6 +59,9 @@ type Checks struct {
 	// DataServices fails if it is cut off. That must not depend on whether it is active, or the
 	// programs would pass the lease around forever.
 	DataServices func(context.Context) error
+	// IsWorking reports whether the work of the active program shows that both would succeed. It sends
+	// no request.
+	IsWorking func() bool
 }
 
 // document is implemented by es.Document.
@@ -75,10 +78,11 @@ type Lease struct {
 	checks   Checks
 	log      *slog.Logger
 
-	seen      record        // what Take has read last
-	unchanged time.Duration // how long Take has seen it
-	unrenewed time.Duration // how long Take has seen no renewal, and has not been cut off
-	isStandby atomic.Bool
+	seen          record        // what Take has read last
+	unchanged     time.Duration // how long Take has seen it
+	unrenewed     time.Duration // how long Take has seen no renewal, and has not been cut off
+	missedRenewal bool          // the last read of Take has found none
+	isStandby     atomic.Bool
 }
 
 // NewLease returns the lease in document, for the program at address.
@@ -125,7 +129,10 @@ func (l *Lease) watch(ctx context.Context) error {
 		task.Sleep(ctx, interval)
 
 		// This may take seconds. After the read, it would make our write conflict with the holder's.
-		isCutOff = l.checks.DataServices(ctx) != nil
+		// It does not matter while the lease is being renewed.
+		if l.missedRenewal {
+			isCutOff = l.checks.DataServices(ctx) != nil
+		}
 	}
 
 	if err := l.checks.Servers(ctx); err != nil {
@@ -137,7 +144,8 @@ func (l *Lease) watch(ctx context.Context) error {
 	}
 
 	elapsed := time.Since(began)
-	if current.Renewal == l.seen.Renewal && !isCutOff {
+	l.missedRenewal = current.Renewal == l.seen.Renewal
+	if l.missedRenewal && !isCutOff {
 		l.unrenewed += elapsed
 	} else {
 		l.unrenewed = 0
@@ -177,6 +185,13 @@ func (l *Lease) Hold(ctx context.Context) error {
 // renew writes the lease again, unless another program has written it. If this program is cut
 // off, renew only shows that it is alive, and returns the reason.
 func (l *Lease) renew(ctx context.Context) error {
+	// Usually one write is enough. It conflicts if another program has written the lease.
+	if l.checks.IsWorking() {
+		if err := l.write(ctx); !errors.Is(err, es.ErrConflict) {
+			return err
+		}
+	}
+
 	current, err := read(ctx, l.document)
 	if err != nil {
 		return err

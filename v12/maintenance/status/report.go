@@ -132,7 +132,8 @@ type DataService struct {
 	Used    int64  `json:"used"`    // bytes, of the whole file system
 	metrics.StopSafety
 
-	Heard time.Time `json:"heard,omitzero"` // its last heartbeat
+	Heard  time.Time `json:"heard,omitzero"`  // its last heartbeat
+	Probed time.Time `json:"probed,omitzero"` // when it last probed its disk, as far as we know
 
 	Unreadable []string `json:"unreadable,omitempty"` // the partitions that it cannot list, such as "ab"
 }

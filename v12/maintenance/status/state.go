@@ -9,6 +9,7 @@ import (
 
 	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/chapter12/maintenance/task"
 )
 
@@ -17,7 +18,8 @@ const saveInterval = 2 * time.Second
 // State holds the report in memory and saves it in Elasticsearch, so that counters and scans
 // continue after a restart. It is safe for concurrent use once Load has returned.
 type State struct {
-	log *slog.Logger
+	log     *slog.Logger
+	changed fresh.Signal
 
 	saving   chansync.Mutex // one Save at a time
 	document document
@@ -53,6 +55,12 @@ func (s *State) Update(change func(r *Report)) {
 
 	change(&s.report)
 	s.unsaved = true
+	s.changed.Notify()
+}
+
+// Changed returns a channel that the next Update closes.
+func (s *State) Changed() <-chan struct{} {
+	return s.changed.Next()
 }
 
 // Load replaces the report by the saved one, if there is one. It keeps the health (how safe the
@@ -113,6 +121,10 @@ func notAfterNow(t time.Time) time.Time {
 // Run saves the report whenever it has changed, until ctx is done, and then once more.
 func (s *State) Run(ctx context.Context) {
 	for ctx.Err() == nil {
+		changed := s.Changed()
+		if !s.isUnsaved() {
+			fresh.Wait(ctx, changed, fresh.RestInterval)
+		}
 		task.Sleep(ctx, saveInterval)
 
 		if err := s.Save(context.WithoutCancel(ctx)); err != nil {
@@ -151,6 +163,12 @@ func (s *State) Save(ctx context.Context) error {
 		return err
 	}
 	return nil
+}
+
+func (s *State) isUnsaved() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unsaved
 }
 
 func (s *State) markUnsaved() {

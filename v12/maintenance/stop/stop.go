@@ -14,6 +14,7 @@ import (
 	"gostore/chapter12/apiservice/heartbeat"
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/maintenance/inventory"
 	"gostore/chapter12/maintenance/repair"
 	"gostore/chapter12/maintenance/servers"
 	"gostore/chapter12/maintenance/status"
@@ -24,7 +25,7 @@ import (
 )
 
 const (
-	// measureInterval is how often a data service measures the free space for its heartbeats.
+	// measureInterval is how often a busy data service measures the free space for its heartbeats.
 	measureInterval = time.Second
 	// heartbeatTimeout is how long a question waits for new heartbeats.
 	heartbeatTimeout = 6 * time.Second
@@ -55,13 +56,14 @@ type Checker struct {
 	checkServers func(context.Context, servers.Stop) servers.Answer
 	address      string // of this program
 	report       func(context.Context) status.Report
+	probeDisks   func(context.Context)
 
 	samples  int           // how many hashes checkWrites tries with each size
 	counting chan struct{} // a semaphore: many questions load the store no more than one
 }
 
 // New returns a Checker. report returns the current report, with its checks.
-func New(repairer *repair.Repairer, dataServices dataServices, prober *servers.Prober,
+func New(repairer *repair.Repairer, dataServices dataServices, prober *servers.Prober, disks *inventory.Disks,
 	report func(context.Context) status.Report) *Checker {
 	return &Checker{
 		repairer:     repairer,
@@ -69,6 +71,7 @@ func New(repairer *repair.Repairer, dataServices dataServices, prober *servers.P
 		checkServers: prober.CheckStop,
 		address:      prober.Address,
 		report:       report,
+		probeDisks:   disks.ProbeNow,
 		samples:      samplesPerSize,
 		counting:     make(chan struct{}, 1),
 	}
@@ -202,12 +205,19 @@ func (c *Checker) awaitHeartbeats(ctx context.Context, addresses []string) error
 	defer cancel()
 
 	measured := time.Now().Add(measureInterval)
+	c.probeDisks(ctx) // an idle data service must be asked
+
 	for _, address := range addresses {
 		for c.dataServices.Last(address).Heard.Before(measured) {
 			if ctx.Err() != nil {
 				return fmt.Errorf("no new heartbeat from %s: ask again", address)
 			}
 			task.Sleep(ctx, 50*time.Millisecond)
+		}
+
+		// The disk may have hung while it was idle. Its heartbeats then stop only after the probe.
+		if time.Since(c.dataServices.Last(address).Probed) > heartbeatTimeout {
+			return fmt.Errorf("%s has not checked its disk: ask again", address)
 		}
 	}
 	return nil

@@ -13,22 +13,33 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/chapter12/maintenance/space"
 	"gostore/chapter12/maintenance/task"
 	"gostore/chapter12/quota"
 	"gostore/common/metrics"
 )
 
-// maxPause is the pause between two counts, unless passes follow each other faster.
-const maxPause = 10 * time.Second
+const (
+	// maxPause is the pause between two counts while clients write, unless passes follow each other
+	// faster.
+	maxPause = 10 * time.Second
+	// restPause is the pause while nothing changes. The API services need a count that is not outdated.
+	restPause = quota.MaxCountAge / 2
+)
 
-// Worker counts the buckets with a quota again and again, and publishes the counts. Its Latest and
-// Warnings may be called while it runs.
+// Worker counts the buckets with a quota whenever the metadata has changed, and publishes the counts.
+// Its Latest and Warnings may be called while it runs.
 type Worker struct {
 	metadata *es.Client
 	counter  *Counter
 	pause    time.Duration
 	log      *slog.Logger
+	changed  fresh.Signal
+
+	// Only Follow uses these two.
+	versions es.State
+	uploads  es.State
 
 	mu      sync.Mutex
 	limits  quota.Limits
@@ -50,6 +61,7 @@ func NewWorker(metadata *es.Client, passInterval time.Duration, log *slog.Logger
 // Run counts until ctx is done.
 func (w *Worker) Run(ctx context.Context) {
 	for ctx.Err() == nil {
+		changed := w.changed.Next()
 		err := w.RunOnce(ctx)
 
 		w.mu.Lock()
@@ -61,7 +73,36 @@ func (w *Worker) Run(ctx context.Context) {
 			w.log.Warn("cannot count the buckets with a quota, so the last count holds", "error", err)
 		}
 		task.Sleep(ctx, w.pause)
+
+		switch {
+		case err != nil:
+		case w.hasLimits():
+			fresh.Wait(ctx, changed, restPause-w.pause)
+		default:
+			fresh.Wait(ctx, changed, fresh.RestInterval)
+		}
 	}
+}
+
+// Follow causes a count if the index of the versions is in another state than at the last call. If
+// there are quotas, it also asks whether uploads have grown. Only one goroutine may call it.
+func (w *Worker) Follow(ctx context.Context, versions es.State) {
+	var uploads es.State
+	if w.hasLimits() {
+		uploads, _ = w.metadata.Uploads().State(ctx) // the count reports errors
+	}
+
+	if !versions.Equal(w.versions) || !uploads.Equal(w.uploads) {
+		w.changed.Notify()
+	}
+	w.versions = versions
+	w.uploads = uploads
+}
+
+func (w *Worker) hasLimits() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.limits) > 0
 }
 
 // RunOnce counts the buckets with a quota, if there are any.

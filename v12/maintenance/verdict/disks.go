@@ -175,5 +175,12 @@ func newHeartbeatCheck(name string, r status.Report) *check {
 	if r.Age(oldest) > maxHeartbeatAge {
 		c.unknown("the heartbeats of the data services do not arrive")
 	}
+
+	for _, address := range slices.Sorted(maps.Keys(r.DataServices)) {
+		service := r.DataServices[address]
+		if service.State != "down" && r.Age(service.Probed) > maxProbeAge {
+			c.unknown("%s has not checked its disk recently, and is slow to respond: ask again", address)
+		}
+	}
 	return c
 }

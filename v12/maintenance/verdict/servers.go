@@ -8,8 +8,13 @@ import (
 	"gostore/chapter12/maintenance/status"
 )
 
-// maxProbeAge is how long the probe of a server is evidence. It allows for two that time out.
-const maxProbeAge = 30 * time.Second
+const (
+	// maxProbeAge is how long a probe is evidence. A report asks for a new one, but does not wait for a
+	// timeout. So an older one means that something is slow to respond.
+	maxProbeAge = 8 * time.Second
+	// maxFailedProbeAge is the same for a probe that has found a problem. It allows for two that time out.
+	maxFailedProbeAge = 30 * time.Second
+)
 
 // checkServer says whether Elasticsearch or RabbitMQ has all its nodes, and accepts writes.
 func checkServer(r status.Report, name string, facts servers.Facts) status.Check {
@@ -34,7 +39,12 @@ func (c *check) requireServer(r status.Report, name string, facts servers.Facts)
 }
 
 func (c *check) requireProbe(r status.Report, name string, facts servers.Facts) {
-	if facts.Checked.IsZero() || r.Age(facts.Checked) > maxProbeAge {
-		c.unknown("%s has not been checked recently", name)
+	maxAge := maxProbeAge
+	if len(facts.Problems()) > 0 {
+		maxAge = maxFailedProbeAge
+	}
+
+	if facts.Checked.IsZero() || r.Age(facts.Checked) > maxAge {
+		c.unknown("%s has not been checked recently, and is slow to respond: ask again", name)
 	}
 }

@@ -1,0 +1,141 @@
+package inventory
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"gostore/chapter12/apiservice/heartbeat"
+	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/fresh"
+	"gostore/chapter12/maintenance/task"
+)
+
+const (
+	// maxStatusAge is how long the status of a data service counts.
+	maxStatusAge = time.Second
+	// statusTimeout is how long a round waits for it. A data service probes for up to a second.
+	statusTimeout = 2 * time.Second
+)
+
+var errSilent = errors.New("a data service has not sent its status")
+
+// Disks has the data services probe their disks, when something depends on the result. It is safe
+// for concurrent use.
+type Disks struct {
+	Restarts *Restarts // those that the responses have shown
+
+	dataServices heartbeats
+	dataClient   prober
+	check        *fresh.Check
+
+	mu        sync.Mutex
+	usedBytes map[string]int64 // by address
+}
+
+// heartbeats is implemented by members.Members.
+type heartbeats interface {
+	Live() ([]string, error)
+	NoteProbe(address string, probe heartbeat.Probe)
+}
+
+// prober is implemented by objectstream.Client.
+type prober interface {
+	ProbedStatus(ctx context.Context, address string) (objectstream.Status, error)
+	MayRemove(ctx context.Context, address, name string) error
+	Used(ctx context.Context, address string) (int64, error)
+}
+
+// NewDisks returns the disks of the live data services. Only Probe works without Run.
+func NewDisks(dataServices heartbeats, dataClient prober) *Disks {
+	d := &Disks{Restarts: NewRestarts(), dataServices: dataServices, dataClient: dataClient}
+	d.check = fresh.NewCheck(d.probeAll, maxStatusAge)
+	return d
+}
+
+// Probe returns the status of a data service after a new probe of its disk. The status always has a
+// Disk. The free space also replaces that of the last heartbeat.
+func (d *Disks) Probe(ctx context.Context, address string) (objectstream.Status, error) {
+	began := time.Now()
+	status, err := d.dataClient.ProbedStatus(ctx, address)
+	if err != nil {
+		return objectstream.Status{}, err
+	}
+	d.Restarts.Note(address, status.Clock)
+
+	if status.Disk == nil {
+		status.Disk = d.askOldRelease(ctx, address)
+		return status, nil
+	}
+
+	d.dataServices.NoteProbe(address, heartbeat.Probe{
+		Began:          began.Add(-max(status.Disk.Age, 0)),
+		Free:           status.Disk.Free,
+		FreeForRepairs: status.Disk.FreeForRepairs,
+	})
+	return status, nil
+}
+
+// askOldRelease asks a data service before release 1.3 for one fact at a time. Its heartbeats always
+// have the present free space.
+func (d *Disks) askOldRelease(ctx context.Context, address string) *objectstream.Disk {
+	// Ask about a name that no shard has, and so is never in use. A refusal then means that the
+	// data service cannot delete at all.
+	removeErr := d.dataClient.MayRemove(ctx, address, "unused")
+
+	used, _ := d.dataClient.Used(ctx, address) // only for the report, which then shows 0
+	return &objectstream.Disk{Used: used, CanDelete: removeErr == nil}
+}
+
+// probeAll probes the disks of all live data services, and remembers how full they are.
+func (d *Disks) probeAll(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+
+	live, _ := d.dataServices.Live() // while the broker is down, the known ones will do
+	usedBytes := task.FanOut(live, func(address string) (int64, error) {
+		status, err := d.Probe(ctx, address)
+		if err != nil {
+			return 0, err
+		}
+		return status.Disk.Used, nil
+	})
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	d.usedBytes = usedBytes
+	if len(usedBytes) < len(live) {
+		return errSilent
+	}
+	return nil
+}
+
+// Run probes all disks whenever that is asked for, until ctx is done.
+func (d *Disks) Run(ctx context.Context) {
+	d.check.Run(ctx)
+}
+
+// Refresh probes all disks, unless that has just happened.
+func (d *Disks) Refresh(ctx context.Context) {
+	d.check.Refresh(ctx, maxStatusAge)
+}
+
+// ProbeNow probes all disks, and waits for that. The report shows those that have not responded.
+func (d *Disks) ProbeNow(ctx context.Context) {
+	_ = d.check.Await(ctx, 0)
+}
+
+// ProbeSoon is like ProbeNow, but does not wait.
+func (d *Disks) ProbeSoon() {
+	d.check.Soon()
+}
+
+// UsedBytes returns the bytes in use on each disk that has responded in the last round, by address.
+func (d *Disks) UsedBytes() map[string]int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return maps.Clone(d.usedBytes)
+}
