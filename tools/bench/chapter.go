@@ -55,6 +55,9 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 	if err := addresses(&cfg, ports, o); err != nil {
 		return nil, err
 	}
+	if o.idle && cluster.HasS3(chapter) {
+		overS3 = true // as in a deployment: accounts and quotas have costs of their own
+	}
 	var simulated *simulation
 	if len(o.scale) > 0 {
 		overS3 = true
@@ -71,7 +74,7 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 		}
 	}
 	if !cluster.Single(chapter) {
-		if cfg.Servers, err = acquire(ctx, chapter, dir); err != nil {
+		if cfg.Servers, err = acquire(ctx, dir, cluster.BrokerOnly(chapter)); err != nil {
 			return nil, err
 		}
 		release = append(release, func() error { return closeServers(cfg.Servers) })
@@ -87,6 +90,22 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 		err = t.useS3(ctx, c, o)
 	}
 	return t, err
+}
+
+// startServers returns RabbitMQ and Elasticsearch without a store. The target has no client.
+func startServers(ctx context.Context, dir string) (*target, error) {
+	servers, err := acquire(ctx, dir, false)
+	if err != nil {
+		return nil, err
+	}
+
+	return &target{
+		name:         "servers",
+		about:        servers.Versions(),
+		processes:    serverProcesses(servers.URLs()),
+		healthChecks: serverChecks(servers.URLs()),
+		stop:         func() error { return closeServers(servers) },
+	}, nil
 }
 
 // useS3 replaces the clients of a chapter with S3 clients that share a new bucket.
@@ -130,6 +149,7 @@ func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop fun
 	t.api, t.maintenance = c.API[0], c.Maintenance
 	for _, p := range c.All() {
 		t.processes = append(t.processes, process{name: p.Name, pid: p.PID})
+		t.healthChecks = append(t.healthChecks, programCheck(p))
 	}
 	apiServices := "one API service"
 	if len(c.API) > 1 {
@@ -140,6 +160,7 @@ func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop fun
 		t.about = fmt.Sprintf("%d data services, %s, %s", len(c.Data), apiServices, cfg.Servers.Versions())
 		t.servers = serverProcesses(cfg.Servers.URLs())
 		t.processes = append(t.processes, t.servers...)
+		t.healthChecks = append(t.healthChecks, serverChecks(cfg.Servers.URLs())...)
 		if len(t.servers) == 0 {
 			t.about += "; CPU time and memory without these servers"
 		}
@@ -190,13 +211,13 @@ func cachesVersions(chapter string) bool {
 	return err == nil
 }
 
-// acquire returns a pair of servers for this chapter only: embedded ones, unless STACK in the
+// acquire returns a pair of servers for one target only: embedded ones, unless STACK in the
 // environment asks for others.
-func acquire(ctx context.Context, chapter, dir string) (stack.Servers, error) {
+func acquire(ctx context.Context, dir string, brokerOnly bool) (stack.Servers, error) {
 	return stack.Acquire(ctx, stack.Request{
 		Ways:       []stack.Way{stack.Embedded},
 		Dir:        filepath.Join(dir, "stack"),
-		BrokerOnly: cluster.BrokerOnly(chapter),
+		BrokerOnly: brokerOnly,
 		Log:        func(string) {}, // the report has the versions
 	})
 }

@@ -15,6 +15,7 @@
 //	go run ./tools/bench -dead 400 -services 24 "DEAD_AGE=1s v11"   rebuild the 400 shards of a dead data service
 //	go run ./tools/bench -recover 1000000 v12     the lag of the journal, and a recovery of a million documents
 //	go run ./tools/bench -scale 200000,2000000 v12   CPU time of listings and passes; see .ci/scale.sh
+//	go run ./tools/bench -idle servers v12 minio   CPU time and written bytes of a day without clients
 //	go run ./tools/bench http://localhost:9000    an S3 endpoint
 //
 // For an S3 endpoint, set the account in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
@@ -23,6 +24,8 @@
 // with a drive each; seaweedfs as a master, six volume servers, a filer and an S3 gateway. With -compare, two targets
 // run at the same time and are measured in turns, so that other activity on the machine affects both. The output is
 // Markdown. docs/performance.md describes the method and how to read the output.
+//
+// The target servers is RabbitMQ and Elasticsearch without a store. Only -idle takes it.
 //
 // From chapter 9 on, the load get reads through a second API service, whose cache does not know the objects.
 package main
@@ -92,6 +95,10 @@ type options struct {
 	shapes   []shape
 	limit    time.Duration // for one pass
 	commands bool          // also measure usage and ok-to-stop
+
+	idle   bool
+	settle time.Duration // between the last PUT and the first window
+	window time.Duration
 }
 
 const defaultCells = "4KiBx1,4KiBx16,1KiBx64,1MiBx1,1MiBx8,64MiBx1,64MiBx4"
@@ -146,6 +153,10 @@ func parse(args []string) (o options, err error) {
 		listOf(&o.shapes, parseShape))
 	flags.DurationVar(&o.limit, "limit", 30*time.Minute, "for -scale: `time` for a pass, or a quarter of a checkpoint")
 	flags.BoolVar(&o.commands, "commands", false, "for -scale: also measure the commands usage and ok-to-stop")
+	flags.BoolVar(&o.idle, "idle", false, "measure the CPU time and written bytes of a store without clients instead")
+	flags.DurationVar(&o.settle, "settle", 2*time.Minute, "for -idle: `time` to wait before measuring")
+	flags.DurationVar(&o.window, "window", 4*time.Minute,
+		"for -idle: `time` to measure; use a multiple of 2m, the interval of maintenance's counts")
 	flags.BoolVar(&o.maintain, "maintenance", false, "run a chapter's maintenance program too, and so its journal")
 	flags.StringVar(&o.plot, "plot", "", "`file` for a plot of -grow, SVG")
 	flags.IntVar(&o.services, "services", dataServices, "data services of a chapter, six or more")
@@ -170,6 +181,14 @@ func (o options) check() error {
 		return errors.New("-jobs takes no other measurement")
 	case len(o.jobs) > 0 && (o.text || o.unsigned):
 		return errors.New("-jobs takes no -content or -unsigned")
+	case o.idle && len(o.jobs)+len(o.grow)+o.list+o.withMaintenance() > 0:
+		return errors.New("-idle takes no other measurement")
+	case o.idle && (o.compare || o.profile != "" || o.json != ""):
+		return errors.New("-idle takes no -compare, -profile or -json")
+	case !o.idle && slices.Contains(o.targets, "servers"):
+		return errors.New("the target servers needs -idle")
+	case o.window <= 0:
+		return errors.New("-window: more than 0s")
 	case o.compare && len(o.targets) != 2:
 		return errors.New("-compare takes two targets")
 	case len(o.grow) > 0 && len(o.targets) != 1:
@@ -230,6 +249,8 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 		err = r.grow(ctx, o, dir, w)
 	case o.list > 0:
 		err = r.measureListing(ctx, o, dir, w)
+	case o.idle:
+		err = measureIdle(ctx, o, dir, w)
 	case len(o.scale) > 0:
 		err = measureCosts(ctx, o, dir, w)
 	case o.restore > 0:

@@ -43,11 +43,13 @@ type target struct {
 
 	simulation *simulation // only for -scale
 
+	healthChecks []healthCheck // those of deploy/compose.yaml; none for other stores
+
 	admin func(ctx context.Context, args ...string) *cluster.Cmd // nil without a journal
 }
 
-// openTarget starts a store or connects to a running one. name is the directory of a chapter, "minio", "seaweedfs", or
-// the URL of an S3 endpoint. A started store keeps its data in dir. The caller closes the target.
+// openTarget starts a store or connects to a running one. name is the directory of a chapter, "minio", "seaweedfs",
+// "servers", or the URL of an S3 endpoint. A started store keeps its data in dir. The caller closes the target.
 func openTarget(ctx context.Context, name, dir string, o options) (*target, error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -58,6 +60,8 @@ func openTarget(ctx context.Context, name, dir string, o options) (*target, erro
 		return startMinIO(ctx, dir, o)
 	case name == "seaweedfs":
 		return startSeaweedFS(ctx, dir, o)
+	case name == "servers":
+		return startServers(ctx, dir)
 	default:
 		return startChapter(ctx, name, dir, o)
 	}
