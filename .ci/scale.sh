@@ -1,6 +1,6 @@
-# The step scale of .ci/full. SEARCH_SERVERS and BROKER select other releases, and SEARCH_HEAP another heap: see
-# servers.sh. BENCH_FLAGS selects other sizes, or another measurement of tools/bench. BENCH_CHAPTER is the directory
-# of chapter 12 in another checkout.
+# The steps scale and idle of .ci/full. SEARCH_SERVERS and BROKER select other releases, and SEARCH_HEAP another heap:
+# see servers.sh. BENCH_FLAGS selects other sizes, or another measurement of tools/bench. BENCH_CHAPTER is the
+# directory of chapter 12 in another checkout.
 # shellcheck shell=bash
 
 source .ci/newer.sh # for start_server and the ports

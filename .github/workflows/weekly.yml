@@ -47,6 +47,19 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2 # the runner has a recent Java
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full scale
 
+  # What a store without clients costs in a day. It prints the figures, and has no limit.
+  idle:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.work
+          cache-dependency-path: "**/go.sum"
+      - uses: mamba-org/setup-micromamba@v2 # the runner has a recent Java
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full idle
+
   # Readers who have Docker get the official images, not those that .ci/docker.sh builds.
   official-images:
     runs-on: ubuntu-latest
