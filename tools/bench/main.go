@@ -154,7 +154,8 @@ func parse(args []string) (o options, err error) {
 	flags.DurationVar(&o.limit, "limit", 30*time.Minute, "for -scale: `time` for a pass, or a quarter of a checkpoint")
 	flags.BoolVar(&o.commands, "commands", false, "for -scale: also measure the commands usage and ok-to-stop")
 	flags.BoolVar(&o.idle, "idle", false, "measure the CPU time and written bytes of a store without clients instead")
-	flags.DurationVar(&o.settle, "settle", 2*time.Minute, "for -idle: `time` to wait before measuring")
+	flags.DurationVar(&o.settle, "settle", 6*time.Minute,
+		"for -idle: `time` to wait first; Elasticsearch flushes an index 5m after its last write")
 	flags.DurationVar(&o.window, "window", 4*time.Minute,
 		"for -idle: `time` to measure; use a multiple of 2m, the interval of maintenance's counts")
 	flags.BoolVar(&o.maintain, "maintenance", false, "run a chapter's maintenance program too, and so its journal")
