@@ -193,7 +193,7 @@ func (s *Store) hashesIn(t *testing.T, p *cluster.Process) map[string]bool {
 	t.Helper()
 	hashes := map[string]bool{}
 	for _, file := range s.ObjectFiles(t, p) {
-		if size, err := objectSize(file); err == nil && s.shardCount(size) == Shards {
+		if size, err := blobSize(file); err == nil && s.shardCount(size) == Shards {
 			hashes[blobOf(file)] = true
 		}
 	}

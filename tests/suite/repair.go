@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -90,6 +92,33 @@ func repairMeetsCorruptShard(t *testing.T, s *Store) {
 	flip(t, files[0], 1000)
 	s.ReplaceDisk(t, s.OwnerOf(t, files[5]))
 	require.NoError(t, s.checkShardFiles(body, contents))
+}
+
+// surplusCopyHasWrongSize damages the size in the header of one of two copies of a shard. The other
+// copy is enough, so the store is redundant. The checks of the disks must agree, although the header
+// suggests a blob with six shards.
+func surplusCopyHasWrongSize(t *testing.T, s *Store) {
+	s = s.Maintained(t)
+	s.awaitFirstPasses(t)
+	body := NewBody(1000)
+	name, _, _ := s.PutShards(t, body)
+	require.NoError(t, s.Cluster.Maintenance.Stop())
+
+	files := s.contentFiles(t, body)
+	spares := slices.DeleteFunc(slices.Clone(s.Cluster.Data), func(p *cluster.Process) bool {
+		return slices.ContainsFunc(files, func(file string) bool { return s.OwnerOf(t, file) == p })
+	})
+	content, err := os.ReadFile(files[0])
+	require.NoError(t, err)
+	surplus := s.PathOf(spares[0].Root, filepath.Base(files[0]))
+	require.NoError(t, os.MkdirAll(filepath.Dir(surplus), 0o755))
+	require.NoError(t, os.WriteFile(surplus, content, 0o644))
+	flip(t, s.contentFiles(t, body)[0], sizeOffset+1) // the copy that the checks meet first
+
+	s.restartAll(t)
+	s.RequireRedundant(t)
+	s.AwaitSix(t)
+	s.RequireObject(t, name, body)
 }
 
 // deadAge checks that the shards of a data service are not rebuilt while it may only be rebooting, and that a restart
@@ -523,11 +552,12 @@ func (s *Store) RequireApart(t *testing.T) {
 	Eventually(t, RepairTimeout, func() error { return s.checkApart(t) })
 }
 
+// checkApart returns a *blobError if a blob lacks a shard, or has its shards on too few disks.
 func (s *Store) checkApart(t *testing.T) error {
 	for _, files := range s.shardsOnDisk(t) {
-		size, err := objectSize(files[0])
+		size, err := blobSize(files...)
 		if err != nil {
-			return err
+			return &blobError{files: files, problem: "has no intact header: " + err.Error()}
 		}
 		numbers, disks := map[int]bool{}, map[string]bool{}
 		for _, file := range files {
@@ -536,39 +566,78 @@ func (s *Store) checkApart(t *testing.T) error {
 			}
 		}
 		if n := s.shardCount(size); len(numbers) < n || len(disks) < n {
-			return fmt.Errorf("blob %.8s has %d shards on %d disks, instead of %d on %d",
-				blobOf(files[0]), len(numbers), len(disks), n, n)
+			problem := fmt.Sprintf("of %d bytes has %d shards on %d disks, instead of %d on %d",
+				size, len(numbers), len(disks), n, n)
+			return &blobError{files: files, problem: problem}
 		}
 	}
 	return nil
 }
 
-// checkNoSurplus returns an error if a shard has two copies, in the chapters that remove the second.
+// checkNoSurplus returns a *blobError if a shard has two copies, in the chapters that remove the second.
 func (s *Store) checkNoSurplus(t *testing.T) error {
 	if !planning().has(s.chapter) {
 		return nil
 	}
 
 	for _, files := range s.shardsOnDisk(t) {
-		size, err := objectSize(files[0])
+		size, err := blobSize(files...)
 		if err != nil {
-			return err
+			return &blobError{files: files, problem: "has no intact header: " + err.Error()}
 		}
 		if len(files) > s.shardCount(size) {
-			return fmt.Errorf("surplus copies among %v", files)
+			return &blobError{files: files, problem: "has surplus copies"}
 		}
 	}
 	return nil
 }
 
-// objectSize returns the size in the header of a shard file.
-func objectSize(shard string) (int, error) {
-	f, err := os.Open(shard)
+// blobError says what is wrong with the files of a blob.
+type blobError struct {
+	files   []string // at least one
+	problem string
+}
+
+func (e *blobError) Error() string {
+	return fmt.Sprintf("blob %.8s %s", blobOf(e.files[0]), e.problem)
+}
+
+// Offsets in the header of a shard file.
+const (
+	sizeOffset     = 12
+	checksumOffset = headerSize - 4
+)
+
+// blobSize returns the size in the first intact header among the shard files of a blob. Up to chapter
+// 10, a corrupt surplus copy stays, and may state any size.
+func blobSize(files ...string) (int, error) {
+	var errs []error
+	for _, file := range files {
+		header, err := readHeader(file)
+		if err == nil {
+			return int(binary.BigEndian.Uint64(header[sizeOffset:])), nil
+		}
+		errs = append(errs, err)
+	}
+	return 0, errors.Join(errs...)
+}
+
+// readHeader returns the header of a shard file, or an error if its checksum is wrong.
+func readHeader(file string) ([]byte, error) {
+	f, err := os.Open(file)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer f.Close() // ignore the error: the file was only read
-	var size [8]byte
-	_, err = f.ReadAt(size[:], 12)
-	return int(binary.BigEndian.Uint64(size[:])), err
+
+	header := make([]byte, headerSize)
+	if _, err := io.ReadFull(f, header); err != nil {
+		return nil, fmt.Errorf("read the header of %s: %w", file, err)
+	}
+
+	sum := crc32.Checksum(header[:checksumOffset], crc32.MakeTable(crc32.Castagnoli))
+	if sum != binary.BigEndian.Uint32(header[checksumOffset:]) {
+		return nil, fmt.Errorf("the header of %s is corrupt", file)
+	}
+	return header, nil
 }

@@ -342,6 +342,7 @@ func maintenanceTests() []Test {
 		{"RepairAvoidsRefusal", planning(), repairAvoidsRefusal, OwnStore | Simulated},
 		{"StoredWhileTwoWereDown", maintaining(), storedWhileTwoWereDown, OwnStore | Simulated},
 		{"RepairMeetsCorruptShard", maintaining(), repairMeetsCorruptShard, OwnStore | Simulated},
+		{"SurplusCopyHasWrongSize", skipsPadding(), surplusCopyHasWrongSize, OwnStore | Simulated},
 		{"DeadAge", planning(), deadAge, OwnStore | Simulated},
 		{"FewestFirst", planning(), fewestFirst, OwnStore | Simulated},
 		{"RedundantDuringPuts", maintaining(), redundantDuringPuts, OwnStore | Simulated},
