@@ -64,9 +64,7 @@ func (ways Ways) storm(t *testing.T, s *Store, guests []NewGuest) {
 
 	s.stopAPIServices(t) // only maintenance repairs
 	require.NoError(t, s.Cluster.Resume(t.Context()))
-	Eventually(t, stormTime, func() error {
-		return errors.Join(s.checkApart(t), s.checkNoSurplus(t), w.checkFlipped(t))
-	})
+	w.awaitRepairs(t)
 	t.Logf("%+v", s.awaitReport(t, "calm", func(m Maintenance) bool { return m.Redundant && m.Stopped == "" }))
 	for name, want := range w.writers.kept() {
 		got := s.Get(t, name)
@@ -101,9 +99,10 @@ type weather struct {
 	flipped map[string]flipped // by hash in hex
 }
 
-// flipped is a shard file and its bytes after the damage.
+// flipped is a shard file, where it was damaged, and its bytes afterwards.
 type flipped struct {
 	file    string
+	offset  int
 	corrupt []byte
 }
 
@@ -211,7 +210,7 @@ func (w *weather) flipBits(t *testing.T) {
 		if err == nil {
 			at := rand.IntN(len(shard))
 			shard[at] ^= 1
-			w.flipped[content], err = flipped{file, shard}, Flip(file, at)
+			w.flipped[content], err = flipped{file, at, shard}, Flip(file, at)
 		}
 		if !errors.Is(err, fs.ErrNotExist) { // maintenance may just have removed it
 			require.NoError(t, err)
@@ -232,7 +231,7 @@ func (w *weather) checkFlipped(t *testing.T) error {
 			continue
 		}
 		if now, err := os.ReadFile(f.file); err == nil && bytes.Equal(now, f.corrupt) {
-			return fmt.Errorf("%s is still corrupt", f.file)
+			return &blobError{files: []string{f.file}, problem: "still has a corrupt file"}
 		}
 	}
 	return nil
