@@ -3,6 +3,7 @@ package bubble
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -33,12 +34,29 @@ func TestStandstillNamesItsCause(t *testing.T) {
 	stacks := strings.Split(err.Error(), "\n\n")
 	require.NotContains(t, stacks[1], "(durable)")
 	require.Contains(t, err.Error(), "bubble.waitFor")
+	require.NotContains(t, err.Error(), "(*bubble).watch", "it runs outside the bubble")
 }
 
 func waitFor(c <-chan struct{}) {
 	for range c {
 		continue
 	}
+}
+
+// TestSlowBubbleIsLeftAlone watches a bubble that takes longer than the limit, but whose time advances.
+// The watchdog runs in simulated time itself, so the speed of the machine does not matter.
+func TestSlowBubbleIsLeftAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &bubble{ended: make(chan any, 1)}
+		b.startTicking(t)
+		time.AfterFunc(3*patience, func() { b.ended <- nil })
+
+		require.NoError(t, b.watch(patience))
+	})
+}
+
+func TestGoroutinesGetTimeToEnd(t *testing.T) {
+	Run(t, func(*testing.T) { go time.Sleep(time.Minute) })
 }
 
 func TestLeftoverIsNamed(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -81,6 +82,48 @@ func TestKilledCallSaysNothing(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, c.said, string(said))
 			require.Equal(t, c.said, log.String())
+		})
+	}
+}
+
+// TestFrozenCallIsSilent checks that a frozen program gets nothing out, until it is thawed or asked to stop.
+func TestFrozenCallIsSilent(t *testing.T) {
+	speak := func(ctx context.Context, sys service.System) int {
+		conn, err := sys.Network.DialTCP(ctx, sys.Args[1])
+		if err != nil {
+			return 1
+		}
+
+		time.Sleep(time.Second)
+		_, _ = io.WriteString(conn, "hello")
+		<-ctx.Done()
+		return 0
+	}
+	thaw := func(cmd *Cmd) { _ = cmd.run.thaw() } // if it fails, so does the read
+
+	for _, end := range []func(*Cmd){thaw, (*Cmd).Terminate} {
+		synctest.Test(t, func(t *testing.T) {
+			s, p := simulated(t, speak)
+			listener, err := s.Outside.Listen("tcp", "127.0.0.1:0")
+			require.NoError(t, err)
+
+			cmd := p.Cmd(t.Context(), listener.Addr().String())
+			require.NoError(t, cmd.Start())
+			conn, err := listener.Accept()
+			require.NoError(t, err)
+
+			frozen := time.Now()
+			require.NoError(t, cmd.run.freeze())
+			time.AfterFunc(time.Minute, func() { end(cmd) })
+
+			require.NoError(t, conn.SetReadDeadline(frozen.Add(time.Hour)))
+			_, err = conn.Read(make([]byte, 1))
+			require.NoError(t, err)
+			require.Equal(t, time.Minute, time.Since(frozen))
+
+			cmd.Terminate()
+			require.NoError(t, cmd.Wait())
+			require.ErrorIs(t, cmd.run.thaw(), os.ErrProcessDone, "tests notice a crash by this error")
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -67,6 +68,8 @@ func TestHalfClose(t *testing.T) {
 		send(t, p.client, "question")
 		require.NoError(t, p.client.(interface{ CloseWrite() error }).CloseWrite())
 		requireReceived(t, p.server, "question", nil)
+		_, err := io.WriteString(p.client, "more")
+		require.ErrorIs(t, err, syscall.EPIPE)
 
 		send(t, p.server, "answer")
 		require.NoError(t, p.server.Close())
@@ -92,6 +95,36 @@ func TestWriterWaitsForReader(t *testing.T) {
 	})
 }
 
+func TestReadWakesWriter(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		large := make([]byte, 600<<10) // a little more than a connection takes
+		var isWritten atomic.Bool
+		go func() {
+			_, err := p.client.Write(large)
+			isWritten.Store(err == nil)
+		}()
+		time.Sleep(time.Minute)
+		require.False(t, isWritten.Load())
+
+		_, err := io.ReadFull(p.server, make([]byte, 200<<10))
+		require.NoError(t, err)
+		synctest.Wait()
+		require.True(t, isWritten.Load())
+	})
+}
+
+func TestWriterMayReuseItsBuffer(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		buffer := []byte("question")
+		_, err := p.client.Write(buffer)
+		require.NoError(t, err)
+		clear(buffer)
+
+		require.NoError(t, p.client.Close())
+		requireReceived(t, p.server, "question", nil)
+	})
+}
+
 func TestFreezeHoldsBothDirections(t *testing.T) {
 	inBubble(t, func(t *testing.T, p pair) {
 		p.serverHost.Freeze()
@@ -109,6 +142,49 @@ func TestFreezeHoldsBothDirections(t *testing.T) {
 		requireReceived(t, p.client, "answer", nil)
 		_, err = p.listener.Accept()
 		require.NoError(t, err)
+	})
+}
+
+func TestFrozenHostAcceptsNothing(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		p.serverHost.Freeze()
+		_, err := p.clientHost.Dial(t.Context(), "tcp", p.address)
+		require.NoError(t, err)
+
+		start := time.Now()
+		time.AfterFunc(time.Minute, p.serverHost.Thaw)
+		_, err = p.listener.Accept()
+		require.NoError(t, err)
+		require.Equal(t, time.Minute, time.Since(start))
+	})
+}
+
+func TestClosedListenerResetsItsBacklog(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		waiting, err := p.clientHost.Dial(t.Context(), "tcp", p.address)
+		require.NoError(t, err)
+
+		require.NoError(t, p.listener.Close())
+		requireReceived(t, waiting, "", syscall.ECONNRESET)
+	})
+}
+
+// travelTime returns how long a byte takes from one end to the other.
+func travelTime(t *testing.T, from, to net.Conn) time.Duration {
+	start := time.Now()
+	send(t, from, "x")
+	_, err := to.Read(make([]byte, 1))
+	require.NoError(t, err)
+	return time.Since(start)
+}
+
+func TestDelayAddsToBothDirections(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		for _, delay := range []time.Duration{time.Minute, 0} {
+			p.serverHost.Delay(delay)
+			require.Equal(t, delay+time.Millisecond, travelTime(t, p.client, p.server))
+			require.Equal(t, delay+time.Millisecond, travelTime(t, p.server, p.client))
+		}
 	})
 }
 

@@ -152,6 +152,8 @@ func TestWiringMoves(t *testing.T) {
 		main   = "package main\n\nfunc main() { app.Run() }\n"
 	)
 	root := tree(t, map[string]string{
+		"v1/data/main.go": main, "v2/data/main.go": main, "v3/data/main.go": main, // it never moves
+
 		"v1/api/main.go": "package main\n" + wiring,
 		"v2/api/main.go": main, "v2/api/app/app.go": "package app\n" + wiring,
 		"v3/api/main.go": main, "v3/api/app/app.go": "package app\n" + wiring,
