@@ -25,6 +25,7 @@ const maxOpen = 2
 type breaker struct {
 	mu       sync.Mutex
 	circuits map[string]*circuit // by address
+	opened   chan struct{}       // wakes up Probe; buffered
 }
 
 // circuit is what the breaker knows about a data service.
@@ -84,6 +85,11 @@ func (b *breaker) recordTimeout(address string, timeout time.Duration) {
 	if len(b.openAddresses()) > maxOpen {
 		clear(b.circuits) // too few data services would be left
 	}
+
+	select {
+	case b.opened <- struct{}{}:
+	default: // Probe will wake up already
+	}
 }
 
 // IsSlow reports whether a data service has an open circuit, or has recently exceeded a timeout,
@@ -108,7 +114,20 @@ func (b *breaker) openAddresses() []string {
 }
 
 // Probe asks the data services with an open circuit whether they respond again, until ctx is done.
+// It sleeps while all circuits are closed.
 func (c *Client) Probe(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.breaker.opened:
+			c.probeUntilClosed(ctx)
+		}
+	}
+}
+
+// probeUntilClosed probes every second, until all circuits are closed or ctx is done.
+func (c *Client) probeUntilClosed(ctx context.Context) {
 	ticker := time.NewTicker(probeInterval)
 	defer ticker.Stop()
 
@@ -123,6 +142,9 @@ func (c *Client) Probe(ctx context.Context) {
 		addresses := c.breaker.openAddresses()
 		c.breaker.mu.Unlock()
 
+		if len(addresses) == 0 {
+			return
+		}
 		for _, address := range addresses {
 			c.probe(ctx, address)
 		}

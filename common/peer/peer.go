@@ -63,7 +63,7 @@ type Client struct {
 func New(secure *tls.Config) *Client {
 	c := &Client{
 		scheme:  httpd.Scheme(secure),
-		breaker: breaker{circuits: map[string]*circuit{}},
+		breaker: breaker{circuits: map[string]*circuit{}, opened: make(chan struct{}, 1)},
 	}
 
 	transport := &http.Transport{
