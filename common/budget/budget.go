@@ -52,8 +52,9 @@ type Budget struct {
 	longPermits  *semaphore.Weighted
 	writePermits *pool
 
-	used    atomic.Int64 // bytes
-	wasBusy atomic.Bool  // see Trim
+	used     atomic.Int64  // bytes
+	wasBusy  atomic.Bool   // see Trim
+	wakeTrim chan struct{} // buffered
 }
 
 // New returns the budget of a process that may use limit bytes, which must be at least 64 MiB.
@@ -68,6 +69,7 @@ func New(limit int64, stats *metrics.Set) *Budget {
 		shortPermits: semaphore.NewWeighted(shortPermits),
 		longPermits:  semaphore.NewWeighted(longPermits),
 		writePermits: newPool(writePermits, 2),
+		wakeTrim:     make(chan struct{}, 1),
 	}
 	b.stats = stats.Budget(size, b.used.Load)
 	return b

@@ -15,10 +15,18 @@ const (
 
 // Trim returns unused memory to the operating system each time a busy service has become quiet. Go
 // alone would take minutes, because an idle program rarely collects garbage. Trim runs until ctx is
-// done.
+// done, and sleeps until the service is busy.
 func (b *Budget) Trim(ctx context.Context) {
 	needsTrim := false
 	for {
+		if !needsTrim {
+			select {
+			case <-ctx.Done():
+				return
+			case <-b.wakeTrim:
+			}
+		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -36,7 +44,13 @@ func (b *Budget) Trim(ctx context.Context) {
 }
 
 func (b *Budget) addUsed(bytes int64) {
-	if b.used.Add(bytes) > busyBytes {
-		b.wasBusy.Store(true)
+	if b.used.Add(bytes) <= busyBytes {
+		return
+	}
+
+	b.wasBusy.Store(true)
+	select {
+	case b.wakeTrim <- struct{}{}:
+	default: // Trim will wake up already
 	}
 }
