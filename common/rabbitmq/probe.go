@@ -27,7 +27,7 @@ func (c *Client) Probe(ctx context.Context) map[string]error {
 // node that is cut off from its cluster may still accept it.
 func (c *Client) probeNode(ctx context.Context, n node) error {
 	if len(c.nodes) == 1 {
-		_, err := c.currentSession() // it checks its node every second
+		_, err := c.currentSession() // it checks its node whenever heartbeats stop
 		return err
 	}
 

@@ -78,6 +78,7 @@ type Client struct {
 
 	lastID  atomic.Uint64 // the correlation ID of the last request
 	waiting sync.Map      // functions that receive replies, by correlation ID
+	senders senders       // the clients that should reply
 
 	mu      sync.Mutex
 	ignored map[string]bool // addresses of other stores' data services that have been logged
@@ -112,6 +113,7 @@ func New(urls, prefix string, secure *tls.Config, stats *metrics.Set, log *slog.
 		secure:     secure,
 		log:        log,
 		reconnects: stats.BrokerReconnects(),
+		senders:    senders{byName: map[string]*sender{}},
 		ignored:    map[string]bool{},
 	}, nil
 }
@@ -122,7 +124,8 @@ func (c *Client) Subscribe(exchange string, handle func(context.Context, Message
 	c.subscriptions = append(c.subscriptions, subscription{exchange: c.prefix + exchange, handle: handle})
 }
 
-// Broadcast sends body to all subscribers of exchange.
+// Broadcast sends body to all subscribers of exchange. They take it as a heartbeat, and expect the
+// client to reply to their requests.
 func (c *Client) Broadcast(ctx context.Context, exchange string, body []byte) error {
 	message := amqp.Publishing{Body: body}
 	return c.send(ctx, publication{exchange: c.prefix + exchange, message: message})
@@ -165,7 +168,7 @@ func (c *Client) ListeningSince() (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	return session.state()
+	return session.listeningSince()
 }
 
 // Ready returns an error if the client cannot send messages.

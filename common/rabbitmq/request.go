@@ -18,7 +18,19 @@ const replyBuffer = 64
 // Replies arrive until ctx is done, and the caller must cancel ctx when it stops reading them. None
 // is dropped, however many there are: while the channel is full, the replies to all other requests
 // wait too.
+//
+// Every client whose heartbeats we hear should reply. If it does not, it gets a reminder.
 func (c *Client) Request(ctx context.Context, exchange string, body []byte) (<-chan Message, error) {
+	c.senders.expectReplies()
+	return c.ask(ctx, exchange, body)
+}
+
+// Notify is like Request, but a reply is optional, so nobody gets a reminder.
+func (c *Client) Notify(ctx context.Context, exchange string, body []byte) (<-chan Message, error) {
+	return c.ask(ctx, exchange, body)
+}
+
+func (c *Client) ask(ctx context.Context, exchange string, body []byte) (<-chan Message, error) {
 	session, err := c.currentSession()
 	if err != nil {
 		return nil, err
@@ -39,11 +51,6 @@ func (c *Client) Request(ctx context.Context, exchange string, body []byte) (<-c
 		return nil, err
 	}
 	return replies, nil
-}
-
-// Notify is like Request, but a subscriber need not reply.
-func (c *Client) Notify(ctx context.Context, exchange string, body []byte) (<-chan Message, error) {
-	return c.Request(ctx, exchange, body)
 }
 
 // Reply replies to a request. It does nothing if the message is not a request.

@@ -36,9 +36,17 @@ type session struct {
 	ended   chan struct{}    // signals that a subscription has ended; buffered
 	workers sync.WaitGroup   // every goroutine of the session
 
-	mu    sync.Mutex
-	since time.Time // we have missed no message since then
-	alarm error     // an alarmError while the broker accepts no messages
+	noHeartbeat *time.Timer // calls beginDoubt; every heartbeat resets it
+
+	// These wake up checkLoop. They are buffered.
+	doubts         chan struct{} // heartbeats have stopped
+	silentBindings chan binding
+	checkRequests  chan struct{}
+
+	mu         sync.Mutex
+	since      time.Time // we have missed no message since then
+	alarm      error     // an alarmError while the broker accepts no messages
+	doubtSince time.Time // heartbeats stopped then, and no check has finished since; or zero
 
 	publications chan publication // received by sendLoop
 	closed       chan struct{}    // closed when the session ends
@@ -85,7 +93,12 @@ func openSession(ctx context.Context, client *Client, n node, address string) (*
 		ended:        make(chan struct{}, 1),
 		publications: make(chan publication),
 		closed:       make(chan struct{}),
+
+		doubts:         make(chan struct{}, 1),
+		silentBindings: make(chan binding, len(client.subscriptions)),
+		checkRequests:  make(chan struct{}, 1),
 	}
+	s.noHeartbeat = time.AfterFunc(silence, s.beginDoubt)
 
 	declare := func() error { return s.declare(client) }
 	if err := s.withDeadline(declare); err != nil {
@@ -133,22 +146,28 @@ func (s *session) declare(client *Client) error {
 	}
 
 	for _, subscription := range client.subscriptions {
-		queue, err := s.startConsumer(client.onlyOwnStore(subscription.handle))
+		queue, deliveries, err := s.startConsumer()
 		if err != nil {
 			return err
 		}
+
+		b := binding{queue: queue, exchange: subscription.exchange}
+		handle := client.onlyOwnStore(client.trackSenders(s, subscription.handle))
+		s.workers.Go(func() { s.subscriptionLoop(b, deliveries, handle) })
+
 		if err := s.ensureExchange(subscription.exchange); err != nil {
 			return err
 		}
 		s.declared[subscription.exchange] = true
-		s.bindings = append(s.bindings, binding{queue: queue, exchange: subscription.exchange})
+		s.bindings = append(s.bindings, b)
 	}
 
-	replyQueue, err := s.startConsumer(client.onlyOwnStore(client.deliverReply))
+	replyQueue, replies, err := s.startConsumer()
 	if err != nil {
 		return err
 	}
 	s.replyTo = replyQueue
+	s.workers.Go(func() { s.replyLoop(replies, client.onlyOwnStore(client.trackReplies(s))) })
 
 	return s.bindAll()
 }
@@ -156,9 +175,16 @@ func (s *session) declare(client *Client) error {
 // bindAll binds the queues to their exchanges. Existing bindings do not change.
 func (s *session) bindAll() error {
 	for _, b := range s.bindings {
-		if err := bind(s.control, b.queue, b.exchange); err != nil {
-			return fmt.Errorf("bind to %s: %w", b.exchange, err)
+		if err := s.bindOne(b); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+func (s *session) bindOne(b binding) error {
+	if err := bind(s.control, b.queue, b.exchange); err != nil {
+		return fmt.Errorf("bind to %s: %w", b.exchange, err)
 	}
 	return nil
 }
@@ -187,41 +213,68 @@ func (s *session) ensureExchange(exchange string) error {
 	return declareExchange(s.channel, exchange)
 }
 
-// startConsumer declares a queue, and returns its name. A new goroutine calls handle with each
-// message in the queue.
-func (s *session) startConsumer(handle func(context.Context, Message)) (string, error) {
+// startConsumer declares a queue, and returns its name and its messages. The channel is closed when
+// the connection is closed, or the broker cancels the subscription.
+func (s *session) startConsumer() (string, <-chan amqp.Delivery, error) {
 	queue, err := declareQueue(s.channel)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 
 	deliveries, err := consume(s.channel, queue.Name)
-	if err != nil {
-		return "", err
-	}
-
-	s.workers.Go(func() { s.receiveLoop(deliveries, handle) })
-	return queue.Name, nil
+	return queue.Name, deliveries, err
 }
 
-// receiveLoop calls handle with each delivery, until the connection is closed or the broker cancels
-// the subscription. Then it signals that the subscription has ended.
-func (s *session) receiveLoop(deliveries <-chan amqp.Delivery, handle func(context.Context, Message)) {
-	for delivery := range deliveries {
-		sender, _ := delivery.Headers[senderHeader].(string)
-		message := Message{
-			Body:          delivery.Body,
-			Store:         delivery.AppId,
-			Sender:        sender,
-			replyTo:       delivery.ReplyTo,
-			correlationID: delivery.CorrelationId,
-		}
-		handle(contextOf(delivery), message)
-	}
+// subscriptionLoop calls handle with each delivery. While none arrives, it asks checkLoop to bind
+// the queue again, with growing pauses.
+func (s *session) subscriptionLoop(b binding, deliveries <-chan amqp.Delivery, handle func(context.Context, Message)) {
+	defer signal(s.ended)
 
-	select {
-	case s.ended <- struct{}{}:
-	default: // another one has ended too
+	pause := silence
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+
+	for {
+		select {
+		case delivery, ok := <-deliveries:
+			if !ok {
+				return
+			}
+			if delivery.ReplyTo == "" {
+				s.endDoubt() // a heartbeat
+			}
+			handle(contextOf(delivery), messageOf(delivery))
+			pause = silence
+
+		case <-timer.C:
+			select {
+			case s.silentBindings <- b:
+			default: // a check hangs, and we must keep receiving
+			}
+			pause = min(2*pause, maxBindPause)
+		}
+		timer.Reset(pause)
+	}
+}
+
+// replyLoop calls handle with each delivery. The queue for replies has no binding that could be
+// lost.
+func (s *session) replyLoop(deliveries <-chan amqp.Delivery, handle func(context.Context, Message)) {
+	defer signal(s.ended)
+
+	for delivery := range deliveries {
+		handle(contextOf(delivery), messageOf(delivery))
+	}
+}
+
+func messageOf(delivery amqp.Delivery) Message {
+	sender, _ := delivery.Headers[senderHeader].(string)
+	return Message{
+		Body:          delivery.Body,
+		Store:         delivery.AppId,
+		Sender:        sender,
+		replyTo:       delivery.ReplyTo,
+		correlationID: delivery.CorrelationId,
 	}
 }
 
@@ -273,6 +326,9 @@ func (s *session) sendLoop() error {
 		case outgoing := <-s.publications:
 			if err := s.sendOne(outgoing); err != nil {
 				return fmt.Errorf("send: %w", err)
+			}
+			if outgoing.exchange != defaultExchange && outgoing.message.ReplyTo == "" {
+				s.endDoubt() // a heartbeat
 			}
 		}
 	}
@@ -328,4 +384,5 @@ func (s *session) close() {
 	forceClose.Stop()
 
 	s.workers.Wait()
+	s.noHeartbeat.Stop()
 }
