@@ -208,6 +208,46 @@ func rollCallIsMissed(t *testing.T, s *Store) {
 	s.RequireWorks(t, name, body)
 }
 
+// locateAfterMissedRollCall lets the holders of a small object miss the roll call, as they do
+// without their binding. /locate must wait for their heartbeats instead of returning 404.
+func locateAfterMissedRollCall(t *testing.T, s *Store) {
+	name := NewName()
+	body := NewBody(10)
+	s.Put(t, name, body)
+
+	located := s.Send(t, http.MethodGet, s.locateURL(name, body), nil)
+	RequireStatus(t, http.StatusOK, located, "locating a stored object")
+	var holders []*cluster.Process
+	for _, p := range s.Cluster.Data {
+		if strings.Contains(string(located.Body), `"`+p.Address+`"`) {
+			holders = append(holders, p)
+		}
+	}
+	require.NotEmpty(t, holders)
+
+	api := s.Cluster.API[0]
+	require.NoError(t, api.Stop())
+	for _, p := range holders {
+		require.NoError(t, p.Freeze())
+	}
+	require.NoError(t, api.Start())
+	require.NoError(t, api.AwaitHealthy(t.Context()))
+
+	var resuming sync.WaitGroup
+	defer resuming.Wait()
+	resuming.Go(func() {
+		time.Sleep(heartbeatInterval * 3 / 4) // after the homes have timed out
+		for _, p := range holders {
+			if err := p.Resume(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+
+	located = s.Send(t, http.MethodGet, s.locateURL(name, body), nil)
+	require.NotEqual(t, http.StatusNotFound, located.Status, "a stored object looks missing")
+}
+
 // brokerRestart stops the broker for a while. Requests that need it must fail meanwhile. Soon after
 // the broker is back, they must succeed without a restart of any service, and the heartbeats must
 // go on.

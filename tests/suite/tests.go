@@ -410,6 +410,7 @@ func faultTests() []Test {
 		{"APIServiceKilledInMidPut", recovery(), apiServiceKilledInMidPut, Exclusive},
 		{"APIServiceStartsQuickly", rollCall(), apiServiceStartsQuickly, Alone | Simulated},
 		{"RollCallIsMissed", rollCall(), rollCallIsMissed, Exclusive | Simulated},
+		{"LocateAfterMissedRollCall", rollCall(), locateAfterMissedRollCall, Exclusive | Simulated},
 		{"BrokerRestart", recovery(), brokerRestart, OwnServers},
 		{"BrokerAlarm", recovery(), brokerAlarm, OwnServers | Simulated},
 		{"BrokerConnectionsDropped", recovery(), brokerConnectionsDropped, OwnServers | Simulated},
