@@ -2,7 +2,7 @@
 // ".ci/full upgrade" does that on the real servers. On the embedded ones:
 //
 //	STACK=embedded UPGRADE_FROM=$(cat .ci/upgrade-from) PREVIOUS_RELEASE=$(cat .ci/previous-release) \
-//		go test ./tests/upgrade -v -timeout 30m
+//		RELEASE_1_2=$(cat .ci/release-1.2.0) go test ./tests/upgrade -v -timeout 30m
 package upgrade
 
 import (
@@ -64,6 +64,36 @@ func TestUpgradeOfPrevious(t *testing.T) {
 	s.requireLocked(backup)
 	s.requireOldRefused(s.machines[1])
 	s.requireObjects(s.machines[0])
+}
+
+// TestUpgradeOfPolling does that for release 1.2.0, whose programs ask for everything on a timer. They
+// must work beside those that rest, whichever maintenance program is active.
+func TestUpgradeOfPolling(t *testing.T) {
+	programs := build(t, "RELEASE_1_2")
+	s := startStore(t, programs, nil)
+	host1 := s.machines[0]
+	host2 := s.machines[1]
+	host3 := s.machines[2]
+
+	backup := s.addBackup(host1)
+	s.lock(host1, backup)
+
+	s.upgrade(host2)
+	s.handOverTo(host1)
+	s.requireWritesGoHome(route{host2, host3}, route{host3, host2})
+	s.requireMaintenance(programs.current)
+
+	s.handOverTo(host2)
+	s.requireMaintenance(programs.old)
+	s.requireLocked(backup)
+
+	s.upgrade(host1)
+	s.upgrade(host3)
+	s.loseMetadata()
+	s.recoverMetadata(programs.current)
+
+	s.requireLocked(backup)
+	s.requireObjects(host1)
 }
 
 // build builds this release, and the one whose commit is in an environment variable.
