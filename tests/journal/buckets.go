@@ -36,12 +36,13 @@ func quotaSurvivesRecovery(t *testing.T, s *suite.Store) {
 
 	j.loseMetadata()
 	j.recover()
+	ofRecovery := j.MaintenanceDocument(t, "quota-count")["began"]
 	require.Equal(t, map[string]s3.Quota{b.Name: {Limit: 4, Used: 4}}, s3.Quotas(t, j.Store))
 
 	suite.AwaitHealthy(t, j.Cluster.API...)
 	b.Owner(t, 0).Want(t, "403 QuotaExceeded", "PUT /other", "x")
 	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-		if j.MaintenanceDocument(t, "quota-count")["bytes"] == nil {
+		if j.MaintenanceDocument(t, "quota-count")["began"] == ofRecovery {
 			return errors.New("maintenance has not counted the bucket again")
 		}
 		return nil

@@ -71,6 +71,29 @@ func countQuotas(ctx context.Context, metadata *es.Client) (quota.Limits, quota.
 	return limits, count, err
 }
 
+// recountQuotas replaces the count after a recovery. The journal does not have it, and an API service
+// that was idle would take full buckets for empty. After a failure, that lasts until maintenance counts.
+func (a *admin) recountQuotas(ctx context.Context, metadata *es.Client) {
+	ctx, cancel := context.WithTimeout(ctx, quota.MaxCountAge)
+	defer cancel()
+
+	limits, err := quota.LoadLimits(ctx, metadata)
+	if err == nil && len(limits) > 0 {
+		err = publishCount(ctx, metadata, limits)
+	}
+	if err != nil {
+		_, _ = fmt.Fprintf(a.stderr, "note: the buckets with a quota could not be counted: %v\n", err)
+	}
+}
+
+func publishCount(ctx context.Context, metadata *es.Client, limits quota.Limits) error {
+	count, err := usage.NewCounter(metadata).Count(ctx, limits)
+	if err != nil {
+		return err
+	}
+	return count.Publish(ctx, metadata)
+}
+
 func (a *admin) printQuotas(limits quota.Limits, count quota.Count) error {
 	byBucket := map[string]metrics.Quota{}
 	lines := []string{"BUCKET\tQUOTA\tUSED\tUSE"}

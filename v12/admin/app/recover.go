@@ -113,7 +113,14 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 	}
 
 	r.printSummary(found)
-	return r.recoverIndex(ctx, found)
+	if err := r.recoverIndex(ctx, found); err != nil {
+		return err
+	}
+
+	if found.Needed && !r.dryRun {
+		r.recountQuotas(ctx, metadata)
+	}
+	return nil
 }
 
 // chooseStore sets r.store to the store that the data services name in their heartbeats. If there
