@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"gostore/common/service"
 )
@@ -18,7 +19,10 @@ var errAddress = errors.New("Elasticsearch: an address is neither a URL nor host
 type node struct {
 	url  *url.URL
 	wake chan struct{} // asks for a check
-	last result        // guarded by Transport.mu
+
+	// Transport.mu guards these.
+	last   result
+	failed time.Time // when a request to it has failed; zero after the next check
 }
 
 func parseList(list string) ([]*node, error) {

@@ -52,7 +52,9 @@ func (t *Transport) Close() {
 func (t *Transport) checkOld(ctx context.Context) {
 	resumed := t.noteRequest()
 	for _, n := range t.notCheckedSince(time.Now().Add(-checkInterval)) {
-		n.checkSoon()
+		if !t.hasJustFailed(n) {
+			n.checkSoon()
+		}
 	}
 
 	deadline := resumed.Add(checkInterval)
@@ -63,6 +65,14 @@ func (t *Transport) checkOld(ctx context.Context) {
 		}
 		fresh.Wait(ctx, checked, time.Until(deadline))
 	}
+}
+
+// hasJustFailed reports whether a request to a node has failed within checkInterval. The node might
+// pass a check at once, and fail the next request too.
+func (t *Transport) hasJustFailed(n *node) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.Since(n.failed) < checkInterval
 }
 
 // noteRequest returns when the first request after the last silence came, which may be now.
@@ -85,7 +95,8 @@ func (t *Transport) trustsCheckBefore(since time.Time) bool {
 	defer t.mu.Unlock()
 
 	for _, n := range t.nodes {
-		if n.last.err == nil && n.last.began.Before(since) {
+		hasFailed := n.last.err != nil || !n.failed.IsZero()
+		if !hasFailed && n.last.began.Before(since) {
 			return true
 		}
 	}
@@ -124,6 +135,7 @@ func (t *Transport) record(n *node, latest result) (previous result) {
 
 	previous = n.last
 	n.last = latest
+	n.failed = time.Time{}
 
 	t.checked.Notify()
 	return previous
@@ -149,6 +161,7 @@ func (t *Transport) distrust(n *node) {
 
 	if n.last.err == nil {
 		n.last = result{}
+		n.failed = time.Now()
 	}
 }
 
