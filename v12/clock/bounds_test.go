@@ -47,7 +47,7 @@ func TestBounds(t *testing.T) {
 		"far later there":        {year, down, unknown, unknown},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w := (&store{[]time.Duration{0, 0, test.second, test.second, test.third, test.third}}).watcher()
+			w := (&store{[]time.Duration{0, 0, test.second, test.second, test.third, test.third}}).watcher(t)
 			requireBound(t, test.atLeast, w.AtLeast(), name)
 
 			atMost, err := w.AtMost()
@@ -63,11 +63,11 @@ func TestSilenceShortensNoDefault(t *testing.T) {
 	for lag, want := range map[time.Duration]time.Duration{tenMinutes: tenMinutes, year: unknown} {
 		synctest.Test(t, func(t *testing.T) {
 			s := &store{[]time.Duration{0, 0, lag, lag, lag, lag}}
-			w := s.watcher()
-			w.Refresh(t.Context())
+			w := s.watcher(t)
+			compareAgain(t, w)
 
 			s.offsets = []time.Duration{0, 0, silent, silent, silent, silent}
-			w.Refresh(t.Context())
+			compareAgain(t, w)
 
 			atMost, err := w.AtMost()
 			require.Equal(t, want == unknown, err != nil, lag)
@@ -133,7 +133,7 @@ func TestBoundsInSimulation(t *testing.T) {
 		w := newWorld(random, began)
 		about := fmt.Sprintf("%+v", w)
 
-		trueNow := began.Add(time.Duration(random.Int64N(int64(interval + timeout))))
+		trueNow := began.Add(time.Duration(random.Int64N(int64(maxAge + timeout))))
 		ourNow := trueNow.Add(w.errors[0])
 		atLeast := w.comparison.AtLeast(ourNow)
 		atMost, err := w.comparison.AtMost(ourNow)

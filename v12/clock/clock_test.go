@@ -54,8 +54,16 @@ func (s *store) date(_ context.Context, address string) (time.Time, error) {
 	return time.Now().Add(s.offsets[i]), err
 }
 
-func (s *store) watcher() *Watcher {
-	return NewWatcher(s, s.date, slog.New(slog.DiscardHandler))
+// watcher returns a watcher that runs until the test ends.
+func (s *store) watcher(t *testing.T) *Watcher {
+	w := NewWatcher(s, s.date, slog.New(slog.DiscardHandler))
+	go w.Run(t.Context())
+	return w
+}
+
+// compareAgain waits for a new comparison, however young the last one is.
+func compareAgain(t *testing.T, w *Watcher) {
+	_ = w.check.Await(t.Context(), 0) // the tests look at the result
 }
 
 // TestOnlyAMajorityContradicts checks that neither silence nor data services that disagree can stop writes.
@@ -75,7 +83,7 @@ func TestOnlyAMajorityContradicts(t *testing.T) {
 		"there is no data service": {nil, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w := (&store{test.offsets}).watcher()
+			w := (&store{test.offsets}).watcher(t)
 			require.Equal(t, Offset(test.want), w.OwnOffset(), name)
 			require.Equal(t, test.want != 0, w.Check() != nil, name)
 		})
@@ -95,14 +103,16 @@ func TestRestartEndsNoRefusal(t *testing.T) {
 		"theirs were corrected":  {[]time.Duration{0, 0, 0, 0, day, day}, false},
 		"nobody contradicts now": {[]time.Duration{0, 0, down, down, down, down}, false},
 	} {
-		s := &store{[]time.Duration{0, 0, day, day, day, day}}
-		w := s.watcher()
-		require.Error(t, w.Check(), name)
+		synctest.Test(t, func(t *testing.T) {
+			s := &store{[]time.Duration{0, 0, day, day, day, day}}
+			w := s.watcher(t)
+			require.Error(t, w.Check(), name)
 
-		s.offsets = test.offsets
-		w.Refresh(t.Context())
-		require.Equal(t, test.refuses, w.Check() != nil, name)
-		require.Equal(t, test.refuses, w.Problem() != nil, name)
+			s.offsets = test.offsets
+			compareAgain(t, w)
+			require.Equal(t, test.refuses, w.Check() != nil, name)
+			require.Equal(t, test.refuses, w.Problem() != nil, name)
+		})
 	}
 }
 
@@ -113,16 +123,18 @@ func TestOldResponseIsNoClock(t *testing.T) {
 			time.Sleep(time.Hour)
 			return time.Now(), nil
 		}
-		require.Empty(t, Compare(t.Context(), []string{"a", "b", "c"}, late).Offsets)
+		require.Empty(t, Compare(t.Context(), &store{make([]time.Duration, 3)}, late).Offsets)
 	})
 }
 
 // TestNewDataServicesAreAsked checks that no write slips through between the first heartbeats and the next comparison.
 func TestNewDataServicesAreAsked(t *testing.T) {
-	s := &store{[]time.Duration{down, down, down, down}}
-	w := s.watcher()
-	require.NoError(t, w.Check())
+	synctest.Test(t, func(t *testing.T) {
+		s := &store{[]time.Duration{down, down, down, down}}
+		w := s.watcher(t)
+		require.NoError(t, w.Check())
 
-	s.offsets = []time.Duration{40 * day, 40 * day, 40 * day, 40 * day}
-	require.ErrorContains(t, w.Check(), "the clock of this API service is 40.0 days behind most data services")
+		s.offsets = []time.Duration{40 * day, 40 * day, 40 * day, 40 * day}
+		require.ErrorContains(t, w.Check(), "the clock of this API service is 40.0 days behind most data services")
+	})
 }

@@ -22,7 +22,7 @@ func (b *fakeBroker) Subscribe(_ string, handle func(context.Context, rabbitmq.M
 	b.handle = handle
 }
 
-func (b *fakeBroker) Request(ctx context.Context, _ string, body []byte) (<-chan rabbitmq.Message, error) {
+func (b *fakeBroker) Notify(ctx context.Context, _ string, body []byte) (<-chan rabbitmq.Message, error) {
 	b.handle(ctx, rabbitmq.Message{Body: body, Store: "ours"})
 	return nil, nil
 }
@@ -31,7 +31,7 @@ func (b *fakeBroker) Request(ctx context.Context, _ string, body []byte) (<-chan
 func TestWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broker := &fakeBroker{}
-		monitor := NewMonitor(broker)
+		board := NewBoard(broker)
 		certs := service.TLS{Expiries: []service.Expiry{
 			{Setting: "TLS_CERT", Subject: "CN=host", Time: time.Now().AddDate(1, 0, 0)},
 			{Setting: "TLS_CA", Subject: "CN=ca", Time: time.Now().Add(30*24*time.Hour + time.Minute)},
@@ -39,33 +39,33 @@ func TestWarning(t *testing.T) {
 
 		programs := service.NewGroup(t.Context())
 		defer programs.Stop()
-		programs.Go(func(ctx context.Context) { Announce(ctx, broker, "host:2", certs) })
-		programs.Go(func(ctx context.Context) { Announce(ctx, broker, "host:1", certs) })
+		programs.Go(Sender{Broker: broker, Address: "host:2", Certificates: certs.Expiries}.Run)
+		programs.Go(Sender{Broker: broker, Address: "host:1", Certificates: certs.Expiries}.Run)
 
 		time.Sleep(59 * time.Second) // fake time
-		require.Empty(t, monitor.Warnings())
+		require.Empty(t, board.Warnings())
 
 		time.Sleep(10 * time.Second)
 		want := `the certificate "CN=ca" in TLS_CA expires at 2000-01-31T00:01:00Z: ` +
 			"renew it, and restart host:1, host:2"
-		require.Equal(t, []string{want}, monitor.Warnings())
+		require.Equal(t, []string{want}, board.Warnings())
 
 		programs.Stop()
 		time.Sleep(lifetime + interval)
-		require.Empty(t, monitor.Warnings())
+		require.Empty(t, board.Warnings())
 	})
 }
 
 // TestOtherMessages checks that heartbeats and malformed messages are not warnings.
 func TestOtherMessages(t *testing.T) {
-	monitor := NewMonitor(&fakeBroker{})
+	board := NewBoard(&fakeBroker{})
 	for _, message := range []rabbitmq.Message{
 		{Store: "ours", Body: []byte(`{"process":"p","address":"host:1"}`)},
 		{Store: "ours", Body: []byte(`{"warning":"text","address":1}`)},
 		{Store: "ours", Body: fmt.Appendf(nil, `{"warning":%q}`, strings.Repeat("x", maxMessage))},
 		{Body: []byte(`{"warning":"of no store","address":"host:1"}`)},
 	} {
-		monitor.hear(t.Context(), message)
+		board.hear(t.Context(), message)
 	}
-	require.Empty(t, monitor.Warnings())
+	require.Empty(t, board.Warnings())
 }

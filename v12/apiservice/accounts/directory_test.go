@@ -22,6 +22,13 @@ func respond(after time.Duration, err error) func(context.Context) ([]Account, e
 	}
 }
 
+// startDirectory returns a directory that runs until the test ends.
+func startDirectory(t *testing.T, cfg Config, load func(context.Context) ([]Account, error)) *Directory {
+	d := NewDirectory(cfg, load, slog.New(slog.DiscardHandler))
+	go d.Run(t.Context())
+	return d
+}
+
 // requireOnlyRoot requires a 503 for all requests that depend on the copy.
 func requireOnlyRoot(t *testing.T, d *Directory) {
 	t.Helper()
@@ -42,12 +49,14 @@ func requireOnlyRoot(t *testing.T, d *Directory) {
 func TestCopyExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root := Account{Key: "root", Secret: "secret", Admin: []string{All}}
-		d := NewDirectory(Config{Root: root}, respond(3*time.Second, nil))
+		d := startDirectory(t, Config{Root: root}, respond(0, es.ErrUnreachable))
 		requireOnlyRoot(t, d)
+
+		d.load = respond(3*time.Second, nil)
 		require.NoError(t, d.Ready(t.Context()))
 
 		d.load = respond(2*time.Second, es.ErrUnreachable)
-		d.reload(t.Context())
+		d.Refresh(t.Context())
 		require.NoError(t, d.Err())
 
 		time.Sleep(time.Millisecond)
@@ -55,7 +64,6 @@ func TestCopyExpires(t *testing.T) {
 		require.ErrorContains(t, d.Err(), "cannot be reached")
 
 		d.load = respond(0, nil)
-		go d.Watch(t.Context(), slog.New(slog.DiscardHandler))
 		time.Sleep(time.Second)
 		synctest.Wait()
 		require.NoError(t, d.Err())
@@ -65,14 +73,14 @@ func TestCopyExpires(t *testing.T) {
 // TestLateResponse checks that a slow read does not bring back accounts that have changed since.
 func TestLateResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := NewDirectory(Config{}, respond(time.Second, nil))
+		d := startDirectory(t, Config{}, respond(time.Second, nil))
 		require.NoError(t, d.Ready(t.Context()))
-		go d.reload(t.Context())
+		d.check.Soon()
 		time.Sleep(time.Millisecond)
 		synctest.Wait()
 
 		d.load = respond(0, ErrUnreadable)
-		d.reload(t.Context())
+		require.ErrorIs(t, d.check.Await(t.Context(), 0), ErrUnreadable)
 		requireOnlyRoot(t, d)
 
 		time.Sleep(time.Second)
@@ -83,7 +91,7 @@ func TestLateResponse(t *testing.T) {
 // TestRootHidesAccount checks that the secret of a stored account never gets the rights of root.
 func TestRootHidesAccount(t *testing.T) {
 	root := Account{Key: "alice", Secret: "another", Admin: []string{All}}
-	d := NewDirectory(Config{Root: root}, respond(0, nil))
+	d := startDirectory(t, Config{Root: root}, respond(0, nil))
 	require.NoError(t, d.Ready(t.Context()))
 
 	current, err := d.Current(Account{Key: "alice", Secret: "secret"})

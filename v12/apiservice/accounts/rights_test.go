@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/minio/minio-go/v7/pkg/signer"
 	"github.com/stretchr/testify/assert"
@@ -48,10 +49,10 @@ func TestWhatRightsAllow(t *testing.T) {
 	}
 }
 
-// directoryWith returns a Directory with these accounts. They expire, except in a synctest bubble.
+// directoryWith returns a Directory with these accounts.
 func directoryWith(t *testing.T, stored ...Account) *Directory {
 	root := Account{Key: "root", Secret: "secret", Admin: []string{All}}
-	d := NewDirectory(Config{Root: root}, func(context.Context) ([]Account, error) { return stored, nil })
+	d := startDirectory(t, Config{Root: root}, func(context.Context) ([]Account, error) { return stored, nil })
 	require.NoError(t, d.Ready(t.Context()))
 	return d
 }
@@ -182,7 +183,7 @@ func TestWhenNativeAPIIsOpen(t *testing.T) {
 			{"root", Config{Root: Account{Key: "root"}}, nil, false},
 			{"opened", Config{Root: Account{Key: "root"}, OpenNative: true}, nil, true},
 		} {
-			d := NewDirectory(test.cfg, func(context.Context) ([]Account, error) { return nil, test.loadErr })
+			d := startDirectory(t, test.cfg, func(context.Context) ([]Account, error) { return nil, test.loadErr })
 			admitted := throughGuard(d, nativeRequest("PUT /objects/cat", "anonymous", ""))
 			assert.Equal(t, test.want, admitted != nil, test.name)
 		}
@@ -212,7 +213,7 @@ func TestAccountChangesDuringRequest(t *testing.T) {
 			require.NoError(t, err)
 
 			d.load = func(context.Context) ([]Account, error) { return []Account{test.changed}, nil }
-			d.reload(t.Context())
+			time.Sleep(reloadAge)
 
 			_, err = io.ReadAll(r.Body)
 			assert.Equal(t, test.want, err == nil, "body: %s", test.name)

@@ -13,6 +13,7 @@ import (
 
 	"gostore/chapter12/apiservice/signature"
 	"gostore/chapter12/clock"
+	"gostore/chapter12/es"
 )
 
 func rightClock() clock.Offset { return 0 }
@@ -29,7 +30,7 @@ func statusForToken(d *Directory, method, token string) int {
 func TestTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root := Account{Key: "root", Secret: "new", Admin: []string{All}}
-		d := NewDirectory(Config{Root: root}, func(context.Context) ([]Account, error) {
+		d := startDirectory(t, Config{Root: root}, func(context.Context) ([]Account, error) {
 			return []Account{
 				{Key: "a@example.com", Secret: "new", OldSecret: "old", Write: []string{All}},
 				{Key: "reader", Secret: "new", Read: []string{All}},
@@ -55,6 +56,7 @@ func TestTokens(t *testing.T) {
 			}
 		}
 
+		d.load = respond(0, es.ErrUnreachable)
 		time.Sleep(maxAge + time.Second)
 		token := signed("a@example.com", "new")
 		require.Equal(t, http.StatusServiceUnavailable, statusForToken(d, http.MethodPatch, token))

@@ -34,7 +34,7 @@ type facts struct {
 
 type fakeIndex struct{ *facts }
 
-func (f fakeIndex) Ready(context.Context) error             { return f.indexErr }
+func (f fakeIndex) Recheck(context.Context) error           { return f.indexErr }
 func (f fakeIndex) StoreID(context.Context) (string, error) { return f.storeID, nil }
 
 type fakeDisks struct{ *facts }
@@ -51,9 +51,10 @@ func (f fakeDisks) Counters() map[string]int64 {
 	return counters
 }
 
-func newGate(f *facts) *Gate {
+// gateWith returns a gate that is not running yet.
+func gateWith(f *facts) *Gate {
 	load := func(context.Context) (es.Counter, error) { return es.Counter{Value: f.inIndex}, f.counterErr }
-	return &Gate{index: fakeIndex{f}, dataServices: fakeDisks{f}, loadCounter: load}
+	return newGate(fakeIndex{f}, load, fakeDisks{f})
 }
 
 // TestAdmit lets a gate check each of the facts in turn, and then asks it to admit a request.
@@ -97,10 +98,11 @@ func TestAdmit(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			var now facts
-			g := newGate(&now)
+			g := gateWith(&now)
 			for _, now = range test.history {
 				_ = g.openOrClose(t.Context()) // Admit shows the effect
 			}
+			go g.Run(t.Context())
 
 			err := g.Admit(t.Context())
 			if test.want == nil {
@@ -115,16 +117,18 @@ func TestAdmit(t *testing.T) {
 // TestCounterRisesDuringCheck checks that maintenance does not make a current index look outdated.
 func TestCounterRisesDuringCheck(t *testing.T) {
 	now := facts{onDisks: 7}
-	g := newGate(&now)
+	g := gateWith(&now)
 	g.loadCounter = func(context.Context) (es.Counter, error) {
-		now.onDisks = 8
-		return es.Counter{Value: 7}, nil
+		inIndex := now.onDisks
+		now.onDisks++
+		return es.Counter{Value: inIndex}, nil
 	}
+	go g.Run(t.Context())
 
 	require.NoError(t, g.Admit(t.Context()))
 }
 
-// TestProblem checks that a gate reports each fault, and its end a second later.
+// TestProblem checks that a gate reports each fault, and its end within a second.
 func TestProblem(t *testing.T) {
 	problems := map[string]facts{
 		"down":                      {indexErr: errDown},
@@ -136,13 +140,13 @@ func TestProblem(t *testing.T) {
 	for want, faulty := range problems {
 		synctest.Test(t, func(t *testing.T) {
 			now := faulty
-			g := newGate(&now)
-			require.ErrorContains(t, g.Problem(), "not reached Elasticsearch")
+			g := gateWith(&now)
+			require.ErrorContains(t, g.Problem(), "not checked yet")
 
-			// Watch has the facts to itself, except while it waits for the next step.
+			// Run has the facts to itself, except while it waits for the next step.
 			step := make(chan struct{})
 			g.index = steppedIndex{index: g.index, step: step}
-			go g.Watch(t.Context())
+			go g.Run(t.Context())
 
 			step <- struct{}{}
 			synctest.Wait()
@@ -150,6 +154,11 @@ func TestProblem(t *testing.T) {
 
 			began := time.Now()
 			now = facts{silent: 2}
+			if g.check.Last() == nil { // only a failed check is repeated without a request
+				require.NoError(t, g.Problem())
+				return
+			}
+
 			step <- struct{}{}
 			synctest.Wait()
 			require.NoError(t, g.Problem())
@@ -164,15 +173,18 @@ type steppedIndex struct {
 	step chan struct{}
 }
 
-func (s steppedIndex) Ready(ctx context.Context) error {
+func (s steppedIndex) Recheck(ctx context.Context) error {
 	<-s.step
-	return s.index.Ready(ctx)
+	return s.index.Recheck(ctx)
 }
 
 // TestHandler checks that no request passes a closed gate, and that a request can open it.
 func TestHandler(t *testing.T) {
 	now := facts{indexErr: httpd.Unavailable("down")}
-	handler := newGate(&now).Handler(http.NotFoundHandler())
+	g := gateWith(&now)
+	go g.Run(t.Context())
+
+	handler := g.Handler(http.NotFoundHandler())
 	status := func() int {
 		response := httptest.NewRecorder()
 		handler.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/", nil))

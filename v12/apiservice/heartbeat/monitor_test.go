@@ -34,9 +34,14 @@ func unconnectedMonitor(t *testing.T) *Monitor {
 	return NewMonitor(brokerClient)
 }
 
+// ourMessage returns a message from a data service of this store.
+func ourMessage(format string, args ...any) rabbitmq.Message {
+	return rabbitmq.Message{Store: "ours", Sender: "process", Body: fmt.Appendf(nil, format, args...)}
+}
+
 // send passes a message to a monitor.
 func send(t *testing.T, monitor *Monitor, format string, args ...any) {
-	monitor.hear(fmt.Appendf(nil, format, args...), true)
+	monitor.hear(ourMessage(format, args...))
 	requireUnlocked(t, monitor, "hear")
 }
 
@@ -186,7 +191,7 @@ func TestMonitorIsConcurrent(t *testing.T) {
 	withMonitor(t, func(t *testing.T, monitor *Monitor) {
 		hearHost := func(host int) {
 			for port := 1; port <= ports; port++ {
-				monitor.hear(fmt.Appendf(nil, "host%d:%d 1 ID", host, port), true)
+				monitor.hear(ourMessage("host%d:%d 1 ID", host, port))
 				runtime.Gosched()
 			}
 		}

@@ -22,7 +22,7 @@ func TestLiveAfterRecovery(t *testing.T) {
 
 		accept := func(m *Monitor, heartbeat string) {
 			m.noteStore(store)
-			m.hear([]byte(heartbeat), true)
+			m.hear(rabbitmq.Message{Store: store, Body: []byte(heartbeat)})
 		}
 		justRecovered := func() *Monitor {
 			m := &Monitor{broker: brokerClient, last: map[string]Beat{}, owners: map[string]owner{}}

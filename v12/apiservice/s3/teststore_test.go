@@ -26,6 +26,7 @@ import (
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/metrics"
+	"gostore/common/service"
 	"gostore/tools/stack/elastic"
 )
 
@@ -66,11 +67,14 @@ func newTestStoreAt(t *testing.T, indexURL string) *testStore {
 	leaseClient.ApplyDefault = defaults.Apply
 	leaseClient.ConfirmBucket = defaults.Confirm
 
+	quotas := quota.NewLedger(metadata, slog.New(slog.DiscardHandler))
+	runInBackground(t, quotas.Run)
+
 	service := &Service{
 		Metadata: metadata,
 		Leases:   leaseClient,
 		Defaults: defaults,
-		Quotas:   quota.NewLedger(metadata),
+		Quotas:   quotas,
 		Admit:    func(context.Context) error { return nil },
 
 		ClockOffset: func() clock.Offset { return 0 },
@@ -96,14 +100,28 @@ func grantLeases(w http.ResponseWriter, r *http.Request) {
 // setAccount makes one of testAccounts the only account. It takes the place of root, with its own
 // rights, because the other accounts expire on a slow machine.
 func (s *testStore) setAccount(who string) {
-	s.Accounts = accounts.NewDirectory(accounts.Config{Root: testAccounts()[who]}, nil)
+	s.setRoot(testAccounts()[who])
 }
 
 // revokeAccount changes the secret of the account.
 func (s *testStore) revokeAccount(who string) {
 	account := testAccounts()[who]
 	account.Secret = "another secret"
-	s.Accounts = accounts.NewDirectory(accounts.Config{Root: account}, nil)
+	s.setRoot(account)
+}
+
+// setRoot replaces the directory by one that cannot read any other account.
+func (s *testStore) setRoot(root accounts.Account) {
+	load := func(context.Context) ([]accounts.Account, error) { return nil, es.ErrUnreachable }
+	s.Accounts = accounts.NewDirectory(accounts.Config{Root: root}, load, slog.New(slog.DiscardHandler))
+	runInBackground(s.t, s.Accounts.Run)
+}
+
+// runInBackground calls run, and stops it when the test ends.
+func runInBackground(t *testing.T, run func(context.Context)) {
+	group := service.NewGroup(t.Context())
+	group.Go(run)
+	t.Cleanup(group.Stop)
 }
 
 // replaceHandlers lets handle do all operations.

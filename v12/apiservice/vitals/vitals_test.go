@@ -28,7 +28,7 @@ func (b *fakeBroker) Subscribe(_ string, handle func(context.Context, rabbitmq.M
 	b.handle.Store(&handle)
 }
 
-func (b *fakeBroker) Request(ctx context.Context, _ string, body []byte) (<-chan rabbitmq.Message, error) {
+func (b *fakeBroker) Notify(ctx context.Context, _ string, body []byte) (<-chan rabbitmq.Message, error) {
 	b.replies = make(chan rabbitmq.Message, 1)
 	(*b.handle.Load())(ctx, rabbitmq.Message{Body: body, Store: "ours"})
 	return b.replies, nil
@@ -41,8 +41,8 @@ func (b *fakeBroker) Reply(_ context.Context, _ rabbitmq.Message, body []byte) e
 
 func (b *fakeBroker) ListeningSince() (time.Time, error) { return time.Time{}, b.err }
 
-func startReporter(t *testing.T, broker *fakeBroker) (reporter *Reporter, stop func()) {
-	reporter = NewReporter(broker, "host:1", func() error { return nil }, metrics.New())
+func startReporter(t *testing.T, broker *fakeBroker, checks ...Check) (reporter *Reporter, stop func()) {
+	reporter = NewReporter(broker, "host:1", checks, metrics.New())
 	group := service.NewGroup(t.Context())
 	group.Go(reporter.Run)
 	synctest.Wait()

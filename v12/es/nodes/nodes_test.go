@@ -144,7 +144,7 @@ func TestOnlyTheMajorityIsUsed(t *testing.T) {
 	}
 	for reason, f := range faults {
 		t.Run(reason, func(t *testing.T) {
-			simulate(t, "a, b", func(_ *testing.T, n *network) {
+			simulate(t, "a, b", func(t *testing.T, n *network) {
 				n.requireUses("a")
 
 				n.set("b", fault{unreachable: 1}, 0)
@@ -156,6 +156,10 @@ func TestOnlyTheMajorityIsUsed(t *testing.T) {
 
 				n.set("b", fault{}, checkTimeout)
 				n.set("a", fault{}, checkTimeout)
+				_, err := n.put() // starts a check of a, but does not wait for a node that has failed
+				require.NoError(t, err)
+
+				synctest.Wait()
 				n.requireUses("a")
 			})
 		})
@@ -188,6 +192,8 @@ func TestSlowSingleNode(t *testing.T) {
 // TestRequestIsSentOnce lets a node fail between two checks.
 func TestRequestIsSentOnce(t *testing.T) {
 	simulate(t, "a,b,c", func(_ *testing.T, n *network) {
+		n.requireUses("a")
+
 		n.set("a", fault{isDown: true}, 0)
 		n.requireUses("b")
 

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/maintenance/task"
 )
 
 // savedCommand is the document of a command.
@@ -36,10 +37,20 @@ func (d *savedCommand) Save(_ context.Context, v any) error {
 	return nil
 }
 
+// alwaysWritten makes every poll read the documents.
+func alwaysWritten(context.Context) (bool, error) { return true, nil }
+
+// startControl returns commands that are polled every second.
 func startControl(ctx context.Context, t *testing.T, pause *savedCommand) *Commands {
-	c := New(pause, &savedCommand{}, slog.New(slog.DiscardHandler))
+	c := New(pause, &savedCommand{}, alwaysWritten, slog.New(slog.DiscardHandler))
 	require.NoError(t, c.Poll(ctx))
 	go c.Run(ctx)
+	go func() {
+		for ctx.Err() == nil {
+			task.Sleep(ctx, time.Second)
+			c.PollSoon()
+		}
+	}()
 	return c
 }
 
@@ -89,7 +100,7 @@ func TestPauseInterruptsWork(t *testing.T) {
 func TestPollReadsBothDocuments(t *testing.T) {
 	pause := &savedCommand{err: es.ErrUnreachable}
 	scan := &savedCommand{command: command{ID: "scan"}}
-	c := New(pause, scan, slog.New(slog.DiscardHandler))
+	c := New(pause, scan, alwaysWritten, slog.New(slog.DiscardHandler))
 
 	require.ErrorIs(t, c.Poll(t.Context()), es.ErrUnreachable)
 	require.Equal(t, "scan", c.ScanID())
@@ -97,7 +108,7 @@ func TestPollReadsBothDocuments(t *testing.T) {
 
 // TestFailedStepStopsNoOther checks that -once still repairs if the collector has failed.
 func TestFailedStepStopsNoOther(t *testing.T) {
-	c := New(&savedCommand{}, &savedCommand{}, slog.New(slog.DiscardHandler))
+	c := New(&savedCommand{}, &savedCommand{}, alwaysWritten, slog.New(slog.DiscardHandler))
 	first := func(context.Context) error { return errors.New("first") }
 	second := func(context.Context) error { return errors.New("second") }
 

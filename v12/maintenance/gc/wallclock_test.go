@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/clock"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
@@ -20,19 +21,38 @@ const (
 	year = 365 * 24 * time.Hour
 	// silent is the offset of a data service that does not respond.
 	silent = time.Duration(-1)
+	// noHeartbeats is the offset of a member that is down.
+	noHeartbeats = time.Duration(-2)
 )
+
+// voters has the offset of each member's clock from ours.
+type voters []time.Duration
+
+func (v voters) Live() ([]string, error) {
+	var addresses []string
+	for i, offset := range v {
+		if offset != noHeartbeats {
+			addresses = append(addresses, strconv.Itoa(i))
+		}
+	}
+	return addresses, nil
+}
+
+func (v voters) Map() *placement.Map {
+	var changes []placement.Change
+	for i := range v {
+		changes = append(changes, placement.Change{ID: strconv.Itoa(i), Weight: 1})
+	}
+	return placement.NewMap(changes)
+}
 
 // clockAmong returns a confirmed clock, and data services whose clocks are ahead of it by these offsets.
 func clockAmong(offsets ...time.Duration) *WallClock {
-	var addresses []string
-	for i := range offsets {
-		addresses = append(addresses, strconv.Itoa(i))
-	}
 	return &WallClock{
-		checkedAt: time.Now(),
-		steadyAt:  time.Now().Round(0),
-		Steady:    clock.NewSteady(),
-		Live:      func() ([]string, error) { return addresses, nil },
+		checkedAt:    time.Now(),
+		steadyAt:     time.Now().Round(0),
+		Steady:       clock.NewSteady(),
+		DataServices: voters(offsets),
 		Date: func(_ context.Context, address string) (time.Time, error) {
 			i, err := strconv.Atoi(address)
 			if offsets[i] == silent {

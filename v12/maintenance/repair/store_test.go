@@ -21,6 +21,7 @@ import (
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/apiservice/placement"
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/control"
 	"gostore/chapter12/maintenance/status"
@@ -55,6 +56,7 @@ type fakeStore struct {
 	hash      hash.Hash
 	isOrphan  bool
 	memberMap *placement.Map
+	changed   fresh.Signal // of the heartbeats
 
 	mu          sync.Mutex
 	files       map[status.File]string
@@ -93,12 +95,13 @@ func newFakeStore() *fakeStore {
 	s.repairer = New(cfg, Parts{
 		DataServices: s,
 		DataClient:   s,
+		Disks:        s,
 		ShardClient:  s,
 		APIServices:  &s.api,
 		References:   s,
 		Metadata:     s,
 		Indices:      s,
-		Commands:     control.New(nil, nil, log),
+		Commands:     control.New(nil, nil, nil, log),
 		Journal:      &journal.Writer{},
 		Counter:      s,
 		State:        s.state,
@@ -164,9 +167,28 @@ func (s *fakeStore) Live() ([]string, error) {
 
 func (s *fakeStore) FreeForRepairs(string) int64 { return 1 << 30 }
 
-func (s *fakeStore) Clock(_ context.Context, address string) (string, error) {
-	err := s.request("clock " + address)
-	return address + " now", err
+func (s *fakeStore) Clock(ctx context.Context, address string) (string, error) {
+	current, err := s.Status(ctx, address)
+	return current.Clock, err
+}
+
+func (s *fakeStore) Status(_ context.Context, address string) (objectstream.Status, error) {
+	current := objectstream.Status{Clock: address + " now"}
+	if _, isUnreadable := s.unreadable.Load(address); isUnreadable {
+		current.Unreadable = []string{"01"}
+	}
+	return current, s.request("clock " + address)
+}
+
+func (s *fakeStore) Probe(ctx context.Context, address string) (objectstream.Status, error) {
+	current, err := s.Status(ctx, address)
+	if err != nil {
+		return objectstream.Status{}, err
+	}
+
+	removeErr := s.request("mayRemove " + address)
+	current.Disk = &objectstream.Disk{Used: fileSize, CanDelete: removeErr == nil}
+	return current, nil
 }
 
 func (s *fakeStore) Shards(_ context.Context, address string, _ hash.Hash) ([]int, error) {
@@ -194,13 +216,6 @@ func (s *fakeStore) List(ctx context.Context, address, _ string) (io.ReadCloser,
 		names.WriteString(rs.Name(s.hash, shard) + "\n")
 	}
 	return io.NopCloser(&names), nil
-}
-
-func (s *fakeStore) Unreadable(_ context.Context, address string) ([]string, error) {
-	if _, isUnreadable := s.unreadable.Load(address); isUnreadable {
-		return []string{"01"}, nil
-	}
-	return nil, nil
 }
 
 func (s *fakeStore) Scrub(_ context.Context, address, name string, _, _ int64) (int64, string, error) {
@@ -369,6 +384,7 @@ func (s *fakeStore) Last(address string) heartbeat.Beat {
 }
 
 func (s *fakeStore) Map() *placement.Map                     { return s.memberMap }
+func (s *fakeStore) Changed() <-chan struct{}                { return s.changed.Next() }
 func (s *fakeStore) Waiting() []string                       { return nil }
 func (s *fakeStore) Sync(context.Context) error              { return nil }
 func (s *fakeStore) StoreID(context.Context) (string, error) { return "store", nil }
@@ -406,6 +422,5 @@ func (s *fakeStore) Copy(ctx context.Context, address, name string, file io.Read
 	return nil
 }
 
-func (s *fakeStore) Used(context.Context, string) (int64, error) { return fileSize, nil }
-func (s *fakeStore) Ready(context.Context) error                 { return s.request("ready") }
-func (s *fakeStore) OpenSegments(context.Context) error          { return nil }
+func (s *fakeStore) Ready(context.Context) error        { return s.request("ready") }
+func (s *fakeStore) OpenSegments(context.Context) error { return nil }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/fresh"
 	"gostore/common/hash"
 )
 
@@ -17,9 +18,11 @@ type fakeAPI struct {
 
 	summary       vitals.Summary
 	degradedUntil time.Time // all writes are degraded until then
+	alerted       fresh.Signal
 }
 
-func (a *fakeAPI) Summary() vitals.Summary { return a.summary }
+func (a *fakeAPI) Summary() vitals.Summary  { return a.summary }
+func (a *fakeAPI) Alerted() <-chan struct{} { return a.alerted.Next() }
 
 func (a *fakeAPI) LastDegraded() time.Time {
 	if time.Now().Before(a.degradedUntil) {

@@ -41,7 +41,7 @@ func (ix *index) replace(content []byte) {
 type program struct {
 	*service.Group
 	index  *index
-	loaded int // index.writes at the last Load
+	loaded int // index.writes at the last Load or Save
 
 	isCutOff, isUnready, isActive atomic.Bool
 	terms                         atomic.Int64 // how often it has become active
@@ -71,6 +71,9 @@ func (p *program) Save(_ context.Context, v any) (err error) {
 	p.index.mu.Lock()
 	defer p.index.mu.Unlock()
 
+	if p.isCutOff.Load() || p.index.isDown.Load() {
+		return es.ErrUnreachable
+	}
 	if p.index.isBlocked.Load() {
 		return errors.New("blocked")
 	}
@@ -78,6 +81,7 @@ func (p *program) Save(_ context.Context, v any) (err error) {
 		return es.ErrConflict
 	}
 	p.index.writes++
+	p.loaded = p.index.writes
 	p.index.content, err = json.Marshal(v)
 	return err
 }
@@ -99,6 +103,10 @@ func (p *program) checkDisks(ctx context.Context) error {
 	return nil
 }
 
+func (p *program) isWorking() bool {
+	return !p.isUnready.Load() && !p.lacksDisks.Load() && !p.isSlow.Load()
+}
+
 func start(t *testing.T, ix *index, address string) *program {
 	p := &program{Group: service.NewGroup(t.Context()), index: ix}
 	t.Cleanup(p.Stop)
@@ -106,7 +114,8 @@ func start(t *testing.T, ix *index, address string) *program {
 	log := slog.New(slog.DiscardHandler)
 	p.Go(func(ctx context.Context) {
 		for ctx.Err() == nil {
-			lease := NewLease(p, address, Checks{Servers: p.checkReady, DataServices: p.checkDisks}, log)
+			checks := Checks{Servers: p.checkReady, DataServices: p.checkDisks, IsWorking: p.isWorking}
+			lease := NewLease(p, address, checks, log)
 			if err := startup.NewGate(log).Await(ctx, lease.Take); err != nil {
 				return
 			}

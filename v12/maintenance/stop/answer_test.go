@@ -31,7 +31,7 @@ import (
 
 // disk is a data service.
 type disk struct {
-	heartbeat.Beat // Heard is zero while heartbeats keep coming
+	heartbeat.Beat // Heard and Probed are zero while heartbeats and probes keep coming
 
 	process string // "" if it does not respond
 	shards  []int
@@ -89,21 +89,18 @@ func newStore() *store {
 
 func (s *store) disk(n int) *disk { return s.disks[addressOf(n)] }
 
-func (s *store) Live() ([]string, error)                         { return slices.Sorted(maps.Keys(s.disks)), nil }
-func (s *store) FreeForRepairs(address string) int64             { return s.disks[address].Free }
-func (s *store) Map() *placement.Map                             { return s.memberMap }
-func (s *store) Refresh(context.Context) error                   { return nil }
-func (s *store) MayRemove(context.Context, string, string) error { return nil }
-func (s *store) Used(context.Context, string) (int64, error)     { return 0, nil }
-
-func (s *store) Unreadable(_ context.Context, address string) ([]string, error) {
-	return s.disks[address].unreadable, nil
-}
+func (s *store) Live() ([]string, error)             { return slices.Sorted(maps.Keys(s.disks)), nil }
+func (s *store) FreeForRepairs(address string) int64 { return s.disks[address].Free }
+func (s *store) Map() *placement.Map                 { return s.memberMap }
+func (s *store) Refresh(context.Context) error       { return nil }
 
 func (s *store) Last(address string) heartbeat.Beat {
 	beat := s.disks[address].Beat
 	if beat.Heard.IsZero() {
 		beat.Heard = time.Now()
+	}
+	if beat.Probed.IsZero() {
+		beat.Probed = time.Now()
 	}
 	return beat
 }
@@ -118,11 +115,16 @@ func (s *store) Order(blob rs.Blob, _ int) (placement.Order, error) {
 	return placement.NewOrder(blob.Hash(), placement.Locations{}, candidates), s.orderErr
 }
 
-func (s *store) Clock(_ context.Context, address string) (string, error) {
-	if s.disks[address].process == "" {
-		return "", errors.New("down")
+func (s *store) Status(_ context.Context, address string) (objectstream.Status, error) {
+	d := s.disks[address]
+	if d.process == "" {
+		return objectstream.Status{}, errors.New("down")
 	}
-	return s.disks[address].process, nil
+	return objectstream.Status{Clock: d.process, Unreadable: d.unreadable, Disk: &objectstream.Disk{CanDelete: true}}, nil
+}
+
+func (s *store) Probe(ctx context.Context, address string) (objectstream.Status, error) {
+	return s.Status(ctx, address)
 }
 
 func (s *store) Shards(_ context.Context, address string, _ hash.Hash) ([]int, error) {
@@ -152,11 +154,12 @@ func (s *store) Referrers(context.Context, hash.Hash, int) ([]es.Metadata, error
 // checker returns a Checker that runs on host0.
 func (s *store) checker() *Checker {
 	log := slog.New(slog.DiscardHandler)
-	parts := repair.Parts{DataServices: s, DataClient: s, References: s, State: status.NewState(nil, log)}
+	parts := repair.Parts{DataServices: s, DataClient: s, Disks: s, References: s, State: status.NewState(nil, log)}
 	parts.APIServices = &s.api
 	report := func(context.Context) status.Report { return s.report }
 
-	c := New(repair.New(repair.Config{}, parts, log), s, &servers.Prober{Address: "192.0.2.0:6000"}, report)
+	c := New(repair.New(repair.Config{}, parts, log), s, &servers.Prober{Address: "192.0.2.0:6000"}, nil, report)
+	c.probeDisks = func(context.Context) {}
 	c.checkServers = func(context.Context, servers.Stop) servers.Answer { return s.servers }
 	c.samples = 2
 	return c

@@ -101,7 +101,7 @@ func withDisks(free ...int64) status.Report {
 	r := status.Report{Time: ago(0)}
 	r.DataServices = map[string]status.DataService{}
 	for i, mib := range free {
-		r.DataServices[fmt.Sprint(i)] = status.DataService{State: "up", Free: mib << 20, Heard: r.Time}
+		r.DataServices[fmt.Sprint(i)] = status.DataService{State: "up", Free: mib << 20, Heard: r.Time, Probed: r.Time}
 	}
 	return r
 }
@@ -112,7 +112,7 @@ func TestOldHeartbeats(t *testing.T) {
 	requireCheck(t, "^ok 6 of 6", checkDisks(r))
 
 	r.Time = r.Time.Add(time.Minute)
-	requireCheck(t, "^unknown", checkDisks(r))
+	requireCheck(t, "^unknown.*do not arrive", checkDisks(r))
 }
 
 func TestSpace(t *testing.T) {
