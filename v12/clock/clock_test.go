@@ -21,6 +21,8 @@ const (
 	// silent is the offset of a data service that does not respond, and down that of a member without heartbeats.
 	silent = time.Duration(-1)
 	down   = time.Duration(-2)
+	// hung is like silent, but the request times out.
+	hung = time.Duration(-4)
 )
 
 // store has the offsets of its data services' clocks from ours.
@@ -46,8 +48,12 @@ func (s *store) Map() *placement.Map {
 	return placement.NewMap(changes)
 }
 
-func (s *store) date(_ context.Context, address string) (time.Time, error) {
+func (s *store) date(ctx context.Context, address string) (time.Time, error) {
 	i, err := strconv.Atoi(address)
+	if s.offsets[i] == hung {
+		<-ctx.Done()
+		err = ctx.Err()
+	}
 	if s.offsets[i] == silent {
 		err = errors.New("no response")
 	}
@@ -136,5 +142,47 @@ func TestNewDataServicesAreAsked(t *testing.T) {
 
 		s.offsets = []time.Duration{40 * day, 40 * day, 40 * day, 40 * day}
 		require.ErrorContains(t, w.Check(), "the clock of this API service is 40.0 days behind most data services")
+	})
+}
+
+// TestGrace fails if one hung data service delays requests for a whole timeout, or if a comparison
+// gives up before a majority has confirmed our clock.
+func TestGrace(t *testing.T) {
+	const grace = 250 * time.Millisecond
+
+	for name, test := range map[string]struct {
+		offsets []time.Duration
+		want    time.Duration
+	}{
+		"all respond":           {[]time.Duration{0, 0, 0, 0, 0, 0}, 0},
+		"one hangs":             {[]time.Duration{0, 0, 0, 0, 0, hung}, grace},
+		"half hang":             {[]time.Duration{0, 0, 0, hung, hung, hung}, timeout},
+		"those down count too":  {[]time.Duration{0, 0, 0, hung, down, down}, timeout},
+		"ours is not confirmed": {[]time.Duration{day, day, day, day, day, hung}, timeout},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &store{test.offsets}
+			w := NewWatcher(s, s.date, slog.New(slog.DiscardHandler))
+			w.Grace = grace
+
+			comparison := w.ask(t.Context())
+			require.Equal(t, test.want, time.Since(comparison.Began), name)
+		})
+	}
+}
+
+// TestFirstWriteAfterSilence fails if that write relies on an old comparison, or if a health check does
+// not.
+func TestFirstWriteAfterSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &store{[]time.Duration{0, 0, 0, 0}}
+		w := s.watcher(t)
+		time.Sleep(time.Hour + 30*time.Second)
+		synctest.Wait()
+
+		s.offsets = []time.Duration{day, day, day, day}
+		require.NoError(t, w.Ready())
+		require.Error(t, w.Check())
+		require.Error(t, w.Ready())
 	})
 }

@@ -196,3 +196,22 @@ func TestHandler(t *testing.T) {
 	now = facts{}
 	require.Equal(t, http.StatusNotFound, status())
 }
+
+// TestFirstRequestAfterSilence fails if that request reaches an index that was not checked just before.
+func TestFirstRequestAfterSilence(t *testing.T) {
+	for _, fault := range []error{es.ErrTooNew, es.ErrUnreachable} {
+		synctest.Test(t, func(t *testing.T) {
+			var now facts
+			g := gateWith(&now)
+			go g.Run(t.Context())
+			time.Sleep(time.Hour + maxAge)
+			synctest.Wait()
+
+			now.indexErr = fault
+			require.ErrorIs(t, g.Admit(t.Context()), fault)
+
+			now.indexErr = nil
+			require.NoError(t, g.Admit(t.Context()), "the refusal outlasts its cause")
+		})
+	}
+}

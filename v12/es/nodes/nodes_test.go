@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -35,6 +36,7 @@ type network struct {
 	*Transport
 	t      *testing.T
 	faults sync.Map // by host:port
+	dials  atomic.Int64
 }
 
 func simulate(t *testing.T, list string, test func(*testing.T, *network)) {
@@ -58,6 +60,7 @@ func (n *network) set(host string, f fault, wait time.Duration) {
 }
 
 func (n *network) dial(_ context.Context, _, address string) (net.Conn, error) {
+	n.dials.Add(1)
 	stored, _ := n.faults.LoadOrStore(address, fault{})
 	f := stored.(fault)
 	if f.isDown {
@@ -221,5 +224,46 @@ func TestEachNodeHasItsPathAndPassword(t *testing.T) {
 
 		n.set("a", fault{isDown: true}, 0)
 		n.requireUses("b")
+	})
+}
+
+// TestNoChecksWithoutRequests fails if an idle program keeps asking the nodes.
+func TestNoChecksWithoutRequests(t *testing.T) {
+	simulate(t, "a,b", func(t *testing.T, n *network) {
+		n.set("b", fault{isDown: true}, 0)
+		n.requireUses("a")
+		synctest.Wait()
+
+		before := n.dials.Load()
+		time.Sleep(time.Hour)
+		require.Equal(t, before, n.dials.Load())
+	})
+}
+
+// TestFirstRequestAfterSilence fails if that request goes to a node that was cut off meanwhile, or to
+// the faster one of two clusters.
+func TestFirstRequestAfterSilence(t *testing.T) {
+	simulate(t, "a,b", func(_ *testing.T, n *network) {
+		n.requireUses("a")
+
+		n.set("a", fault{unreachable: 2}, time.Hour)
+		n.requireUses("b")
+
+		n.set("a", fault{}, 0)
+		n.set("b", fault{cluster: "another", delay: checkInterval / 2}, time.Hour)
+		n.requireFails("different clusters")
+	})
+}
+
+// TestFailedNodeDelaysNoRequest fails if each request after a pause waits for a node that hangs.
+func TestFailedNodeDelaysNoRequest(t *testing.T) {
+	simulate(t, "a,b", func(t *testing.T, n *network) {
+		n.set("a", fault{delay: time.Hour}, 0)
+		n.requireUses("b")
+		time.Sleep(time.Minute)
+
+		began := time.Now()
+		n.requireUses("b")
+		require.Zero(t, time.Since(began))
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,8 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/task"
+	"gostore/common/metrics"
+	"gostore/tools/stack/elastic"
 )
 
 // savedCommand is the document of a command.
@@ -21,11 +24,13 @@ type savedCommand struct {
 	mu      sync.Mutex
 	command command
 	err     error
+	loads   int
 }
 
 func (d *savedCommand) Load(_ context.Context, v any) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.loads++
 	*v.(*command) = d.command
 	return d.err
 }
@@ -113,4 +118,76 @@ func TestFailedStepStopsNoOther(t *testing.T) {
 	second := func(context.Context) error { return errors.New("second") }
 
 	require.EqualError(t, c.RunSteps(t.Context(), first, second), "first\nsecond")
+}
+
+// TestCheapPoll fails if an idle store reads both documents at each poll, or if it skips them although
+// there may be a command, or time to count down.
+func TestCheapPoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isWritten bool
+		var pollErr error
+		anyWritten := func(context.Context) (bool, error) { return isWritten, pollErr }
+
+		pause := &savedCommand{}
+		c := New(pause, &savedCommand{}, anyWritten, slog.New(slog.DiscardHandler))
+		reads := func() bool {
+			before := pause.loads
+			_ = c.pollIfNeeded(t.Context()) // one case is about a failed poll
+			return pause.loads > before
+		}
+		require.True(t, reads(), "at the start")
+		require.False(t, reads(), "nothing is new")
+
+		pollErr = es.ErrUnreachable
+		pause.err = es.ErrUnreachable
+		require.True(t, reads(), "the cheap poll has failed")
+
+		pollErr = nil
+		pause.err = nil
+		require.True(t, reads(), "the last read has failed")
+
+		isWritten = true
+		pause.command = command{ID: "pause", Left: time.Minute}
+		require.True(t, reads(), "there is a command")
+
+		isWritten = false
+		for range 3 {
+			time.Sleep(20 * time.Second)
+			require.True(t, reads(), "the time left must be saved")
+		}
+		require.Equal(t, command{ID: "pause", Seen: true}, pause.command)
+
+		reads() // finds that the pause has ended
+		require.False(t, reads(), "after the pause")
+	})
+}
+
+// TestAnyWritten fails if the cheap poll overlooks a command, or takes a missing document or our own
+// write for one.
+func TestAnyWritten(t *testing.T) {
+	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Close()) })
+
+	log := slog.New(slog.DiscardHandler)
+	metadata, err := es.New(es.Config{URL: server.URL(), Index: "metadata"}, metrics.New(), log)
+	require.NoError(t, err)
+	t.Cleanup(metadata.Close)
+
+	pause, scan := metadata.MaintenanceDocument("pause"), metadata.MaintenanceDocument("scan")
+	c := New(pause, scan, nil, log)
+	isWritten := func() bool {
+		written, err := metadata.AnyWritten(t.Context(), pause, scan)
+		require.NoError(t, err)
+		return written
+	}
+
+	for i, id := range []string{"pause", "scan", "pause"} {
+		given := command{ID: strconv.Itoa(i)}
+		require.NoError(t, metadata.MaintenanceDocument(id).Overwrite(t.Context(), given))
+		require.True(t, isWritten(), id)
+
+		require.NoError(t, c.Poll(t.Context()))
+		require.False(t, isWritten(), id)
+	}
 }

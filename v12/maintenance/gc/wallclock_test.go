@@ -78,6 +78,8 @@ func TestMostMustAgree(t *testing.T) {
 		"half are wrong":           {[]time.Duration{0, 0, 0, year, year, year}, false},
 		"two of six are silent":    {[]time.Duration{0, 0, 0, 0, silent, silent}, true},
 		"half are silent":          {[]time.Duration{0, 0, 0, silent, silent, silent}, false},
+		"two of six are down":      {[]time.Duration{0, 0, 0, 0, noHeartbeats, noHeartbeats}, true},
+		"half are down":            {[]time.Duration{0, 0, 0, noHeartbeats, noHeartbeats, noHeartbeats}, false},
 		"only one machine is left": {[]time.Duration{0, 0}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {

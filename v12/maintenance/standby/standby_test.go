@@ -45,12 +45,14 @@ type program struct {
 
 	isCutOff, isUnready, isActive atomic.Bool
 	terms                         atomic.Int64 // how often it has become active
+	loads, diskChecks             atomic.Int64
 
 	lacksDisks atomic.Bool // it reaches too few data services
 	isSlow     atomic.Bool // one data service times out
 }
 
 func (p *program) Load(_ context.Context, v any) error {
+	p.loads.Add(1)
 	time.Sleep(time.Millisecond)
 	defer time.Sleep(time.Millisecond) // so that programs that start together read the same
 
@@ -94,6 +96,7 @@ func (p *program) checkReady(context.Context) error {
 }
 
 func (p *program) checkDisks(ctx context.Context) error {
+	p.diskChecks.Add(1)
 	if p.isSlow.Load() {
 		task.Sleep(ctx, peer.StallTimeout)
 	}
@@ -351,5 +354,17 @@ func TestHandoverToFirstRelease(t *testing.T) {
 			require.False(t, a.isActive.Load())
 			a.lacksDisks.Store(false)
 		}
+	})
+}
+
+// TestRenewalIsOneWrite fails if the holder or the standby of an idle store keeps asking the data
+// services, or if the holder reads the lease before each write.
+func TestRenewalIsOneWrite(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *program) {
+		requests := func() int64 { return a.loads.Load() + a.diskChecks.Load() + b.diskChecks.Load() }
+
+		before := requests()
+		requireNoTakeover(t, a, b)
+		require.Equal(t, before, requests())
 	})
 }

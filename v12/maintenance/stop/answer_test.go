@@ -190,6 +190,7 @@ func TestAnswerIsNo(t *testing.T) {
 		{during, func(s *store) { s.disk(5).process = "second" }, "during the count"},
 		{during, func(s *store) { s.api.lastDegraded = time.Now().Add(time.Second) }, "degraded"},
 		{during, func(s *store) { s.disk(5).Heard = time.Now().Add(measureInterval / 2) }, "no new heartbeat"},
+		{during, func(s *store) { s.disk(5).Probed = time.Now().Add(-time.Minute) }, "has not checked its disk"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newStore()

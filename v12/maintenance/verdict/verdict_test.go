@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/maintenance/plan"
+	"gostore/chapter12/maintenance/servers"
 	"gostore/chapter12/maintenance/status"
 )
 
@@ -113,6 +115,34 @@ func TestOldHeartbeats(t *testing.T) {
 
 	r.Time = r.Time.Add(time.Minute)
 	requireCheck(t, "^unknown.*do not arrive", checkDisks(r))
+}
+
+// TestOldDiskProbe fails if the heartbeats of an idle data service vouch for a disk that hangs.
+func TestOldDiskProbe(t *testing.T) {
+	for want, probed := range map[string]time.Time{
+		"^ok":                         ago(maxProbeAge),
+		"^unknown.*3 has not checked": ago(maxProbeAge + time.Second),
+		"^unknown":                    {},
+	} {
+		r := withDisks(9, 9, 9, 9, 9, 9)
+		r.DataServices["3"] = status.DataService{State: "up", Free: 9 << 20, Heard: r.Time, Probed: probed}
+		requireCheck(t, want, checkDisks(r))
+	}
+}
+
+// TestOldServerProbe fails if a probe from the idle time vouches for a server that hangs, or if a probe
+// counts as old only because it has timed out.
+func TestOldServerProbe(t *testing.T) {
+	errTimeout := errors.New("timeout")
+
+	for want, facts := range map[string]servers.Facts{
+		"^ok":                   {Checked: ago(5 * time.Second)},
+		"^unknown.*ask again":   {Checked: ago(10 * time.Second)},
+		`^failed +\[timeout\]$`: {Checked: ago(15 * time.Second), Err: errTimeout},
+		"not been checked":      {Checked: ago(time.Minute), Err: errTimeout},
+	} {
+		requireCheck(t, want, checkServer(status.Report{Time: ago(0)}, "server", facts))
+	}
 }
 
 func TestSpace(t *testing.T) {
