@@ -134,7 +134,10 @@ func (r *Reporter) beat(ctx context.Context) {
 				r.forgetVerified(reply.Body)
 			}
 		case <-r.urgent:
-			return
+			if len(replies) == 0 {
+				return
+			}
+			r.beatSoon() // after the reply, or maintenance would verify its suspects again
 		case <-ctx.Done():
 			return
 		}
