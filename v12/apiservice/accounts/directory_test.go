@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,8 +15,10 @@ import (
 	"gostore/common/httpd"
 )
 
+type loadFunc = func(context.Context) ([]Account, error)
+
 // respond returns a load function that takes some time, and finds the account alice.
-func respond(after time.Duration, err error) func(context.Context) ([]Account, error) {
+func respond(after time.Duration, err error) loadFunc {
 	return func(context.Context) ([]Account, error) {
 		time.Sleep(after)
 		return []Account{{Key: "alice", Secret: "secret"}}, err
@@ -23,7 +26,7 @@ func respond(after time.Duration, err error) func(context.Context) ([]Account, e
 }
 
 // startDirectory returns a directory that runs until the test ends.
-func startDirectory(t *testing.T, cfg Config, load func(context.Context) ([]Account, error)) *Directory {
+func startDirectory(t *testing.T, cfg Config, load loadFunc) *Directory {
 	d := NewDirectory(cfg, load, slog.New(slog.DiscardHandler))
 	go d.Run(t.Context())
 	return d
@@ -49,13 +52,18 @@ func requireOnlyRoot(t *testing.T, d *Directory) {
 func TestCopyExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		root := Account{Key: "root", Secret: "secret", Admin: []string{All}}
-		d := startDirectory(t, Config{Root: root}, respond(0, es.ErrUnreachable))
+
+		var load atomic.Value // Run retries while the test replaces it
+		load.Store(respond(0, es.ErrUnreachable))
+		d := startDirectory(t, Config{Root: root}, func(ctx context.Context) ([]Account, error) {
+			return load.Load().(loadFunc)(ctx)
+		})
 		requireOnlyRoot(t, d)
 
-		d.load = respond(3*time.Second, nil)
+		load.Store(respond(3*time.Second, nil))
 		require.NoError(t, d.Ready(t.Context()))
 
-		d.load = respond(2*time.Second, es.ErrUnreachable)
+		load.Store(respond(2*time.Second, es.ErrUnreachable))
 		d.Refresh(t.Context())
 		require.NoError(t, d.Err())
 
@@ -63,7 +71,7 @@ func TestCopyExpires(t *testing.T) {
 		requireOnlyRoot(t, d)
 		require.ErrorContains(t, d.Err(), "cannot be reached")
 
-		d.load = respond(0, nil)
+		load.Store(respond(0, nil))
 		time.Sleep(time.Second)
 		synctest.Wait()
 		require.NoError(t, d.Err())

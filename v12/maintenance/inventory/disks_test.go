@@ -3,6 +3,7 @@ package inventory
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,10 +16,11 @@ import (
 
 // oneDisk is a store with the data service "a".
 type oneDisk struct {
+	mu        sync.Mutex // guards the next two
 	status    objectstream.Status
 	statusErr error
-	removeErr error
 
+	removeErr   error
 	oldRequests int // that only a data service before release 1.3 needs
 	noted       []heartbeat.Probe
 }
@@ -27,7 +29,16 @@ func (d *oneDisk) Live() ([]string, error)                   { return []string{"
 func (d *oneDisk) NoteProbe(_ string, probe heartbeat.Probe) { d.noted = append(d.noted, probe) }
 
 func (d *oneDisk) ProbedStatus(context.Context, string) (objectstream.Status, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	return d.status, d.statusErr
+}
+
+func (d *oneDisk) respond(status objectstream.Status, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.status = status
+	d.statusErr = err
 }
 
 func (d *oneDisk) MayRemove(context.Context, string, string) error {
@@ -78,12 +89,11 @@ func TestSilentDiskIsAskedAgain(t *testing.T) {
 		disks.Refresh(t.Context())
 		require.Equal(t, map[string]int64{"a": 7}, disks.UsedBytes())
 
-		a.statusErr = errors.New("connection refused")
+		a.respond(objectstream.Status{}, errors.New("connection refused"))
 		disks.ProbeNow(t.Context())
 		require.Empty(t, disks.UsedBytes())
 
-		a.statusErr = nil
-		a.status.Clock = "second 1"
+		a.respond(objectstream.Status{Clock: "second 1"}, nil)
 		time.Sleep(2 * maxStatusAge)
 		require.Len(t, disks.Restarts.Latest()["a"], 1)
 	})
