@@ -19,17 +19,17 @@ var errDisputed = httpd.Unavailable("the clocks of the store's machines disagree
 	"its retention: start the data services that are down, and correct the clocks")
 
 // AtLeast returns a time that has certainly come, or the zero time unless most data services confirm
-// our clock. It waits like OwnOffset.
+// our clock. It waits like Check.
 func (w *Watcher) AtLeast() time.Time {
-	comparison := w.current(maxAge).Comparison
+	comparison := w.continued().Comparison
 	now := time.Now()
 	return earlier(comparison.AtLeast(now), w.Steady.At(now))
 }
 
 // AtMost returns a time that has not passed yet. The error is a 503 if the clocks disagree, and no
-// majority says that ours is right. It waits like OwnOffset.
+// majority says that ours is right. It waits like Check.
 func (w *Watcher) AtMost() (time.Time, error) {
-	comparison := w.current(maxAge).Comparison
+	comparison := w.continued().Comparison
 	now := time.Now()
 
 	bound, err := comparison.AtMost(now)

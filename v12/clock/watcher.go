@@ -121,9 +121,20 @@ func (r *result) hasJumped() bool {
 	return gain(r.Began, time.Now()).Abs() > maxDelay
 }
 
-// Check returns a 503 for clients while our clock is known to be wrong. It waits like OwnOffset.
+// continued is like current, for callers that may ask for each of many versions.
+func (w *Watcher) continued() *result {
+	if !w.isValid(w.latest.Load()) {
+		return w.current(maxAge)
+	}
+
+	w.check.Continue(context.Background(), maxAge)
+	return w.latest.Load()
+}
+
+// Check returns a 503 for clients while our clock is known to be wrong. It waits for a comparison
+// only after a pause, or a jump.
 func (w *Watcher) Check() error {
-	return Refusal(w.OwnOffset())
+	return Refusal(w.continued().ownOffset)
 }
 
 // Ready is like Check, for a health check. It accepts the comparison of an idle store.

@@ -22,7 +22,7 @@ const (
 )
 
 var (
-	errNotChecked = errors.New("not checked yet")
+	errNotChecked = errors.New("the first check has not ended yet")
 	errStopped    = errors.New("the program is stopping")
 )
 
@@ -45,6 +45,7 @@ type Check struct {
 // round is one call of the function.
 type round struct {
 	began time.Time
+	ended time.Time
 	done  chan struct{} // closed when err is set
 	err   error
 }
@@ -63,7 +64,8 @@ func NewCheck(do func(context.Context) error, retryPause time.Duration) *Check {
 }
 
 // Await returns the result of a check that began at most maxAge ago. With 0, that check begins after
-// the call. Concurrent callers share one check, which goes on even if their contexts end.
+// the call. Concurrent callers share one check, which goes on even if their contexts end. If an
+// older check times out meanwhile, Await returns that error.
 func (c *Check) Await(ctx context.Context, maxAge time.Duration) error {
 	r, hasEnded := c.choose(maxAge)
 	if hasEnded {
@@ -85,11 +87,8 @@ func (c *Check) choose(maxAge time.Duration) (r *round, hasEnded bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if age := c.last.age(); age < maxAge {
-		// Begin the next check a little early, so that a busy store never waits for one.
-		if age > maxAge*3/4 && c.running == nil {
-			c.schedule(0)
-		}
+	if c.last.age() < maxAge {
+		c.beginEarly(maxAge)
 		return c.last, true
 	}
 	if c.running != nil && c.running.age() < maxAge {
@@ -98,6 +97,41 @@ func (c *Check) choose(maxAge time.Duration) (r *round, hasEnded bool) {
 
 	c.schedule(0)
 	return c.next, false
+}
+
+// beginEarly starts the next check before the last one is too old, so that a busy store never waits.
+// The caller must hold mu.
+func (c *Check) beginEarly(maxAge time.Duration) {
+	if c.running == nil && c.last.age() > maxAge*3/4 {
+		c.schedule(0)
+	}
+}
+
+// Continue is for a caller that asks again and again, such as for each read of a body. It keeps the
+// checks going, and waits like Await only if they have rested for maxAge. With Await, a check that
+// takes longer than maxAge would delay every single call.
+func (c *Check) Continue(ctx context.Context, maxAge time.Duration) {
+	if c.hasRested(maxAge) {
+		_ = c.Await(ctx, maxAge) // the function has stored the result
+	}
+}
+
+// hasRested reports whether no check was running for a time, just now or before the one that is.
+// Otherwise it starts the next one if that is due.
+func (c *Check) hasRested(pause time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	resumed := time.Now()
+	if c.running != nil {
+		resumed = c.running.began
+	}
+	if elapsed(c.last.ended, resumed) >= pause {
+		return true
+	}
+
+	c.beginEarly(pause)
+	return false
 }
 
 // Refresh is like Await, for a report that shows the findings with their age. It does not wait while
@@ -197,13 +231,17 @@ func newRound() *round {
 }
 
 func (r *round) finish(err error) {
+	r.ended = time.Now()
 	r.err = err
 	close(r.done)
 }
 
-// age asks both clocks, because the monotonic one stops while the machine is suspended.
 func (r *round) age() time.Duration {
-	now := time.Now()
-	onWallClock := now.Round(0).Sub(r.began) // Round(0) strips the monotonic reading
-	return max(now.Sub(r.began), onWallClock)
+	return elapsed(r.began, time.Now())
+}
+
+// elapsed asks both clocks, because the monotonic one stops while the machine is suspended.
+func elapsed(from, to time.Time) time.Duration {
+	onWallClock := to.Round(0).Sub(from) // Round(0) strips the monotonic reading
+	return max(to.Sub(from), onWallClock)
 }

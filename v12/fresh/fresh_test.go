@@ -217,3 +217,23 @@ func TestStop(t *testing.T) {
 		require.ErrorIs(t, f.Await(t.Context(), 0), errStopped)
 	})
 }
+
+// TestContinueWaitsOnce fails if a slow check delays each read of a body, or if a body that resumes
+// after a pause goes on with an old fact.
+func TestContinueWaitsOnce(t *testing.T) {
+	const takes = 1500 * time.Millisecond
+
+	withFact(t, takes, func(t *testing.T, f *fact) {
+		time.Sleep(10 * time.Second)
+		began := time.Now()
+		f.Continue(t.Context(), time.Second)
+		require.Equal(t, takes, time.Since(began))
+
+		for range 100 {
+			time.Sleep(100 * time.Millisecond)
+			f.Continue(t.Context(), time.Second)
+		}
+		require.Equal(t, takes+10*time.Second, time.Since(began))
+		require.GreaterOrEqual(t, f.callsAfter(0), 8, "the checks do not go on")
+	})
+}

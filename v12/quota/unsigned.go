@@ -37,7 +37,7 @@ func (r *claimingReader) Read(p []byte) (int, error) {
 
 // grow reserves up to size more bytes, if all that the write has not reserved yet still fits.
 func (c *Claim) grow(size int64) error {
-	_ = c.ledger.refresh(context.Background()) // cannot fail: the limits were known to Claim
+	c.ledger.check.Continue(context.Background(), MaxAge)
 
 	c.ledger.mu.Lock()
 	defer c.ledger.mu.Unlock()

@@ -52,6 +52,18 @@ func NewDirectory(cfg Config, load func(context.Context) ([]Account, error), log
 // the accounts if the copy is older than a second. While the copy cannot be used, it returns a 503
 // for every key except the root key and "".
 func (d *Directory) Find(key string) (Account, error) {
+	if d.needsCopy(key) {
+		_ = d.check.Await(context.Background(), reloadAge) // after an error, the copy may still be usable
+	}
+	return d.lookUp(key)
+}
+
+func (d *Directory) needsCopy(key string) bool {
+	return key != "" && key != d.cfg.Root.Key
+}
+
+// lookUp is like Find, but sends no request.
+func (d *Directory) lookUp(key string) (Account, error) {
 	if key == "" {
 		return Account{}, nil
 	}
@@ -59,7 +71,6 @@ func (d *Directory) Find(key string) (Account, error) {
 		return d.cfg.Root, nil
 	}
 
-	_ = d.check.Await(context.Background(), reloadAge) // after an error, the copy may still be usable
 	accounts, err := d.usableCopy()
 	if err != nil {
 		return Account{}, err
@@ -97,9 +108,14 @@ func (d *Directory) Authenticate(verify func(signature.Secrets) (signature.Signa
 }
 
 // Current returns an account with the permissions that it has now. The result has no permissions if
-// the account was removed, or if account.Secret is no longer valid. It fails when Find does.
+// the account was removed, or if account.Secret is no longer valid. It fails when Find does. It may be
+// called for each read of a body: it waits for the accounts only after a pause.
 func (d *Directory) Current(account Account) (Account, error) {
-	current, err := d.Find(account.Key)
+	if d.needsCopy(account.Key) {
+		d.check.Continue(context.Background(), reloadAge)
+	}
+
+	current, err := d.lookUp(account.Key)
 	if err != nil {
 		return Account{}, err
 	}

@@ -107,3 +107,22 @@ func TestRootHidesAccount(t *testing.T) {
 	require.False(t, current.MayRead("photos"))
 	require.Contains(t, d.problem(), "S3_ROOT_KEY hides the account alice")
 }
+
+// TestSlowReadsDelayNoBody fails if each read of a body waits for a slow Elasticsearch.
+func TestSlowReadsDelayNoBody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const takes = 1100 * time.Millisecond
+		d := startDirectory(t, Config{}, respond(takes, nil))
+		alice, err := d.Find("alice")
+		require.NoError(t, err)
+
+		began := time.Now()
+		for range 100 {
+			_, err := d.Current(alice)
+			require.NoError(t, err)
+		}
+		require.Zero(t, time.Since(began))
+
+		time.Sleep(takes) // until the last read has ended
+	})
+}

@@ -141,7 +141,7 @@ func TestProblem(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			now := faulty
 			g := gateWith(&now)
-			require.ErrorContains(t, g.Problem(), "not checked yet")
+			require.ErrorContains(t, g.Problem(), "has not ended yet")
 
 			// Run has the facts to itself, except while it waits for the next step.
 			step := make(chan struct{})

@@ -3,6 +3,7 @@ package probe
 import (
 	"context"
 	"fmt"
+	"sync"
 	"syscall"
 	"time"
 
@@ -45,8 +46,10 @@ func (d *Disk) Result() Result {
 
 // Refresh probes the disk, and checks its partitions. It returns when that is done, or ctx is.
 func (d *Disk) Refresh(ctx context.Context) {
-	d.partitions.Refresh(ctx, interval)
-	_ = d.health.Await(ctx, 0) // Result has the outcome
+	var checks sync.WaitGroup
+	checks.Go(func() { _ = d.health.Await(ctx, 0) }) // Result has the outcome
+	checks.Go(func() { d.partitions.Refresh(ctx, interval) })
+	checks.Wait()
 }
 
 // Free returns how many bytes were free at the last probe, or an error if the disk does not respond.
