@@ -27,6 +27,7 @@ type conn struct {
 	writeDeadline time.Time
 
 	endArrives time.Time // when the peer learns that this end sends no more; zero until it has said so
+	isClient   bool
 	isClosed   bool
 	isReset    bool
 }
@@ -40,7 +41,7 @@ type packet struct {
 // connect returns both ends of a new connection. The caller holds the lock of the network.
 func connect(from *Host, to *listener) (client, server *conn) {
 	changed := sync.NewCond(&from.network.mu)
-	client = &conn{host: from, addr: from.network.newAddress(), changed: changed}
+	client = &conn{host: from, addr: from.network.newAddress(), changed: changed, isClient: true}
 	server = &conn{host: to.host, addr: to.addr, changed: changed}
 	client.peer = server
 	server.peer = client
@@ -99,6 +100,10 @@ func (c *conn) take(p []byte) int {
 func (c *conn) Write(p []byte) (int, error) {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
+
+	if c.isClient && c.host.tap != nil {
+		c.host.tap(c.peer.addr.String(), p)
+	}
 
 	written := 0
 	for {

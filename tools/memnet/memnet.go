@@ -58,13 +58,15 @@ type Host struct {
 	conns     map[*conn]bool // until both ends are closed
 	listeners map[*listener]bool
 	delay     time.Duration
+	tap       func(address string, written []byte) // or nil
+	blocked   map[string]bool                      // by address
 	isFrozen  bool
 	isClosed  bool
 }
 
 // NewHost adds a host. The caller must close it.
 func (n *Network) NewHost() *Host {
-	return &Host{network: n, conns: map[*conn]bool{}, listeners: map[*listener]bool{}}
+	return &Host{network: n, conns: map[*conn]bool{}, listeners: map[*listener]bool{}, blocked: map[string]bool{}}
 }
 
 // Network returns h in the form that a program takes.
@@ -120,6 +122,9 @@ func (h *Host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	if h.isClosed {
 		return nil, opError("dial", loopback(port), syscall.ENETDOWN)
 	}
+	if h.blocked[loopback(port).String()] {
+		return nil, opError("dial", loopback(port), syscall.EHOSTUNREACH)
+	}
 	l := n.listeners[port]
 	if l == nil {
 		return nil, opError("dial", loopback(port), syscall.ECONNREFUSED)
@@ -154,6 +159,24 @@ func (h *Host) Drop() {
 			c.reset()
 		}
 	})
+}
+
+// Block resets the connections of h to an address from NewAddress, and lets new ones fail.
+func (h *Host) Block(address string) {
+	h.change(func() {
+		h.blocked[address] = true
+		for c := range h.conns {
+			if c.peer.addr.String() == address {
+				c.reset()
+			}
+		}
+	})
+}
+
+// Tap calls see with each write of h to a connection that h has opened, and with the address of the
+// server. see must not wait, use the network or keep the bytes. nil ends that.
+func (h *Host) Tap(see func(address string, written []byte)) {
+	h.change(func() { h.tap = see })
 }
 
 // Close closes all ports and connections of h, and refuses new ones. The kernel does the same for a

@@ -214,6 +214,31 @@ func TestDropLosesBytes(t *testing.T) {
 	})
 }
 
+func TestBlockedAddressIsUnreachable(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		p.clientHost.Block(p.address)
+		requireReceived(t, p.client, "", syscall.ECONNRESET)
+
+		_, err := p.clientHost.Dial(t.Context(), "tcp", p.address)
+		require.ErrorIs(t, err, syscall.EHOSTUNREACH)
+		_, err = p.serverHost.Dial(t.Context(), "tcp", p.address)
+		require.NoError(t, err)
+	})
+}
+
+func TestTapSeesOnlyRequests(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		var seen []string
+		see := func(address string, written []byte) { seen = append(seen, address+" "+string(written)) }
+		p.clientHost.Tap(see)
+		p.serverHost.Tap(see)
+
+		send(t, p.client, "question")
+		send(t, p.server, "answer")
+		require.Equal(t, []string{p.address + " question"}, seen)
+	})
+}
+
 func TestClosedHostIsGone(t *testing.T) {
 	inBubble(t, func(t *testing.T, p pair) {
 		_, err := p.clientHost.Listen("tcp", p.address)
