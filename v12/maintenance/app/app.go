@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
 	"time"
 
@@ -132,6 +133,7 @@ type program struct {
 	prober       *servers.Prober
 	space        *space.Watcher
 	disks        *inventory.Disks
+	dataClient   *objectstream.Client
 	apiServices  *vitals.Monitor
 	quotas       *usage.Worker
 	notices      *notice.Board
@@ -282,6 +284,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		prober:       servers.NewProber(metadata, broker, cfg.advertised),
 		space:        space.NewWatcher(dataServices, disks.UsedBytes, metadata),
 		disks:        disks,
+		dataClient:   dataClient,
 		apiServices:  apiServices,
 		quotas:       usage.NewWorker(metadata, cfg.gc.OrphanAge, log),
 		notices:      notices,
@@ -329,7 +332,7 @@ func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, l
 	checks := standby.Checks{
 		Servers:      p.checkServers,
 		DataServices: p.journal.Disks.CheckReachable,
-		IsWorking:    p.isWorking,
+		IsWorking:    func() bool { return p.isWorking(ctx) },
 	}
 	lease := standby.NewLease(document, cfg.advertised, checks, log)
 
@@ -501,8 +504,19 @@ func (p *program) checkReady(ctx context.Context) error {
 
 // isWorking reports whether this program has just used the metadata, the broker and the data services.
 // A round of the journal needs them, and runs whenever the poll fails or the heartbeats change.
-func (p *program) isWorking() bool {
-	return p.journal.IsWorking() && p.dataServices.Ready() == nil
+//
+// The heartbeats also arrive while this program cannot reach their senders, so it asks one of them.
+func (p *program) isWorking(ctx context.Context) bool {
+	live, err := p.dataServices.Live()
+	if err != nil || len(live) == 0 || !p.journal.IsWorking() || p.dataServices.Ready() != nil {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+
+	_, err = p.dataClient.Status(ctx, live[rand.IntN(len(live))])
+	return err == nil
 }
 
 // checkServers returns an error unless the metadata and the broker can be used. That is enough to

@@ -59,8 +59,8 @@ type Checks struct {
 	// DataServices fails if it is cut off. That must not depend on whether it is active, or the
 	// programs would pass the lease around forever.
 	DataServices func(context.Context) error
-	// IsWorking reports whether the work of the active program shows that both would succeed. It sends
-	// no request.
+	// IsWorking reports whether the work of the active program shows that both would succeed. It is
+	// much cheaper, and may overlook that only some data services are cut off.
 	IsWorking func() bool
 }
 
@@ -82,6 +82,7 @@ type Lease struct {
 	unchanged     time.Duration // how long Take has seen it
 	unrenewed     time.Duration // how long Take has seen no renewal, and has not been cut off
 	missedRenewal bool          // the last read of Take has found none
+	isFailing     bool          // the last renewal by Hold has failed
 	isStandby     atomic.Bool
 }
 
@@ -163,7 +164,6 @@ func (l *Lease) watch(ctx context.Context) error {
 // Hold renews the lease until another program has taken it, and then returns ErrReplaced. No
 // failure ends it. It returns nil when ctx is done.
 func (l *Lease) Hold(ctx context.Context) error {
-	wasFailing := false
 	for {
 		task.Sleep(ctx, interval)
 
@@ -175,10 +175,10 @@ func (l *Lease) Hold(ctx context.Context) error {
 			return err
 		}
 
-		if err != nil && !wasFailing {
+		if err != nil && !l.isFailing {
 			l.log.Warn("cannot renew the maintenance lease, but the work goes on", "error", err)
 		}
-		wasFailing = err != nil
+		l.isFailing = err != nil
 	}
 }
 
@@ -186,7 +186,7 @@ func (l *Lease) Hold(ctx context.Context) error {
 // off, renew only shows that it is alive, and returns the reason.
 func (l *Lease) renew(ctx context.Context) error {
 	// Usually one write is enough. It conflicts if another program has written the lease.
-	if l.checks.IsWorking() {
+	if !l.isFailing && l.checks.IsWorking() {
 		if err := l.write(ctx); !errors.Is(err, es.ErrConflict) {
 			return err
 		}
