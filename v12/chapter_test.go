@@ -14,6 +14,7 @@ import (
 	"gostore/tests/growth"
 	"gostore/tests/hours"
 	"gostore/tests/journal"
+	"gostore/tests/rest"
 	"gostore/tests/s3"
 	"gostore/tests/speed"
 	"gostore/tests/suite"
@@ -31,5 +32,6 @@ func TestChapter(t *testing.T) {
 	}
 
 	suite.RunWith(t, 12, mains, suite.RepairTests(s3.AllWays, s3.NewLockRaces), fault.Tests(), encoding.Tests(),
-		speed.Tests(), s3.Tests(), growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests(), hours.Tests())
+		speed.Tests(), s3.Tests(), growth.Tests(), journal.Tests(), admin.Tests(), compat.Tests(), hours.Tests(),
+		rest.Tests())
 }

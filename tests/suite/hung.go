@@ -24,7 +24,7 @@ func hungDisks(t *testing.T, s *Store) {
 	s = s.Another(t, func(cfg *cluster.Config) {
 		for i := range 2 {
 			dirs = append(dirs, filepath.Join(cfg.Dir, strconv.Itoa(i+1)))
-			mountImage(t, dirs[i])
+			MountImage(t, dirs[i])
 		}
 	})
 	hung := []string{s.Cluster.Data[0].Address, s.Cluster.Data[1].Address}
@@ -37,7 +37,7 @@ func hungDisks(t *testing.T, s *Store) {
 	}
 	normal := s.TimeRequests(t, stored)
 	for _, dir := range dirs {
-		freeze(t, dir)
+		FreezeDisk(t, dir)
 	}
 	forgotten := time.After(9 * time.Second) // heartbeats stop within three seconds, and the last one counts for five
 	for what, took := range s.TimeRequests(t, stored) {
@@ -59,8 +59,8 @@ func hungDisks(t *testing.T, s *Store) {
 	}
 }
 
-// mountImage mounts a separate file system that can be frozen. It skips the test if that is impossible.
-func mountImage(t *testing.T, dir string) {
+// MountImage mounts a separate file system that can be frozen. It skips the test if that is impossible.
+func MountImage(t *testing.T, dir string) {
 	t.Helper()
 	image := filepath.Join(t.TempDir(), "image")
 	require.NoError(t, os.WriteFile(image, nil, 0o600))
@@ -74,8 +74,8 @@ func mountImage(t *testing.T, dir string) {
 	unmountAtEnd(t, dir)
 }
 
-// freeze freezes a file system and thaws it at the end of the test.
-func freeze(t *testing.T, dir string) {
+// FreezeDisk freezes a file system and thaws it at the end of the test.
+func FreezeDisk(t *testing.T, dir string) {
 	t.Helper()
 	if out, err := exec.Command("fsfreeze", "-f", dir).CombinedOutput(); err != nil {
 		ci.Missing(t, "not tested: a hung disk needs fsfreeze, as root: %v: %s", err, out)

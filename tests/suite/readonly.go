@@ -75,7 +75,7 @@ func objectsNotWritable(t *testing.T, s *Store) {
 	forbid, allow := []string{"chmod", "u-w"}, []string{"chmod", "u+w"}
 	if os.Geteuid() == 0 { // root ignores permissions, and not every file system has attributes
 		forbid, allow = []string{"chattr", "+i"}, []string{"chattr", "-i"}
-		s = s.Another(t, func(cfg *cluster.Config) { mountImage(t, filepath.Join(cfg.Dir, "1")) })
+		s = s.Another(t, func(cfg *cluster.Config) { MountImage(t, filepath.Join(cfg.Dir, "1")) })
 	} else {
 		s = s.Another(t, func(*cluster.Config) {})
 	}
