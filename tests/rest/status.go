@@ -84,7 +84,11 @@ func startWithFaults(t *testing.T, given *suite.Store) (*store, []fault) {
 	return s, []fault{
 		{name: "a killed data service", begin: func() func() { return s.kill(disk) }},
 		{name: "a frozen data service", begin: func() func() { return s.freeze(disk) }},
-		{name: "an unreadable partition", begin: func() func() { return s.breakDirectory(partition) }},
+		{
+			name:  "an unreadable partition",
+			shown: "cannot read objects/" + filepath.Base(partition),
+			begin: func() func() { return s.breakDirectory(partition) },
+		},
 		{name: "a blocked index", shown: "is blocked", begin: s.blockIndex},
 		{name: "API services that Elasticsearch refuses", shown: notReady, allowsStop: true,
 			begin: func() func() { return refuseAll(setFault) }},

@@ -508,14 +508,15 @@ func (p *program) checkReady(ctx context.Context) error {
 // The heartbeats also arrive while this program cannot reach their senders, so it asks one of them.
 func (p *program) isWorking(ctx context.Context) bool {
 	live, err := p.dataServices.Live()
-	if err != nil || len(live) == 0 || !p.journal.IsWorking() || p.dataServices.Ready() != nil {
+	if err != nil || !p.journal.IsWorking() {
 		return false
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 
-	_, err = p.dataClient.Status(ctx, live[rand.IntN(len(live))])
+	address := live[rand.IntN(len(live))] // without an error, there is at least one
+	_, err = p.dataClient.Status(ctx, address)
 	return err == nil
 }
 

@@ -29,6 +29,7 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.ScanInterval = p.cfg.scrub.Interval
 	report.PassInterval = p.cfg.gc.OrphanAge
 	report.Elasticsearch, report.RabbitMQ = p.prober.Latest()
+	p.addUnreadable(report.DataServices)
 	report.Restarts = p.disks.Restarts.Latest()
 	report.Warnings = p.notices.Warnings()
 	if inIndex := p.metadata.LastRemoval(); inIndex.After(report.LastRemoval) {
@@ -56,6 +57,16 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)
 	return report
+}
+
+// addUnreadable adds the partitions that have failed since the last count.
+func (p *program) addUnreadable(dataServices map[string]status.DataService) {
+	for address, entry := range dataServices {
+		if len(entry.Unreadable) == 0 {
+			entry.Unreadable = p.disks.Unreadable(address)
+			dataServices[address] = entry
+		}
+	}
 }
 
 // refresh fetches the facts that an idle store lets grow old.

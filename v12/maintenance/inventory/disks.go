@@ -3,7 +3,6 @@ package inventory
 import (
 	"context"
 	"errors"
-	"maps"
 	"sync"
 	"time"
 
@@ -31,8 +30,8 @@ type Disks struct {
 	dataClient   prober
 	check        *fresh.Check
 
-	mu        sync.Mutex
-	usedBytes map[string]int64 // by address
+	mu       sync.Mutex
+	statuses map[string]objectstream.Status // of the last round, by address
 }
 
 // heartbeats is implemented by members.Members.
@@ -89,25 +88,21 @@ func (d *Disks) askOldRelease(ctx context.Context, address string) *objectstream
 	return &objectstream.Disk{Used: used, CanDelete: removeErr == nil}
 }
 
-// probeAll probes the disks of all live data services, and remembers how full they are.
+// probeAll probes the disks of all live data services, and remembers the results.
 func (d *Disks) probeAll(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 
 	live, _ := d.dataServices.Live() // while the broker is down, the known ones will do
-	usedBytes := task.FanOut(live, func(address string) (int64, error) {
-		status, err := d.Probe(ctx, address)
-		if err != nil {
-			return 0, err
-		}
-		return status.Disk.Used, nil
+	statuses := task.FanOut(live, func(address string) (objectstream.Status, error) {
+		return d.Probe(ctx, address)
 	})
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	d.usedBytes = usedBytes
-	if len(usedBytes) < len(live) {
+	d.statuses = statuses
+	if len(statuses) < len(live) {
 		return errSilent
 	}
 	return nil
@@ -137,5 +132,17 @@ func (d *Disks) ProbeSoon() {
 func (d *Disks) UsedBytes() map[string]int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return maps.Clone(d.usedBytes)
+
+	usedBytes := map[string]int64{}
+	for address, status := range d.statuses {
+		usedBytes[address] = status.Disk.Used
+	}
+	return usedBytes
+}
+
+// Unreadable returns the partitions that a data service could not list in the last round, sorted.
+func (d *Disks) Unreadable(address string) []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.statuses[address].Unreadable
 }
