@@ -1,7 +1,6 @@
 package files
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -179,9 +178,7 @@ func (w *Watched) Probe(log *slog.Logger) {
 func (w *Watched) measure(syncErr error) {
 	free, freeErr := w.dir.Free()
 	removeErr := w.dir.Writable()
-
-	// Some disks say only in an fsync that they are full or read-only.
-	writeErr := cmp.Or(removeErr, w.dir.Failure(), syncErr)
+	writeErr := w.whyNotWritable(removeErr, syncErr)
 	if writeErr != nil {
 		free = 0 // keeps API services from choosing this disk
 	}
@@ -194,6 +191,17 @@ func (w *Watched) measure(syncErr error) {
 	w.freeErr = freeErr
 	w.writeErr = writeErr
 	w.removeErr = removeErr
+}
+
+// whyNotWritable returns why the disk takes no new files, or nil if it does.
+func (w *Watched) whyNotWritable(removeErr, syncErr error) error {
+	if removeErr != nil {
+		return removeErr
+	}
+	if err := w.dir.Failure(); err != nil {
+		return err
+	}
+	return syncErr // some disks say only in an fsync that they are full or read-only
 }
 
 // Follow calls changed whenever files may have been added or removed, and when a missing root is

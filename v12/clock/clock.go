@@ -82,8 +82,8 @@ func Compare(ctx context.Context, dataServices DataServices, date DateFunc) Comp
 	return compareUntil(ctx, dataServices, date, func() {})
 }
 
-// compareUntil is Compare. It calls confirmed as soon as a majority has confirmed our clock, and again
-// for each later response, so that the caller can stop waiting for the others.
+// compareUntil is Compare. It calls confirmed as soon as a majority has confirmed our clock, and
+// again for each later response, so that the caller can stop waiting for the others.
 func compareUntil(ctx context.Context, dataServices DataServices, date DateFunc, confirmed func()) Comparison {
 	addresses, _ := dataServices.Live() // an incomplete list will do
 	members := dataServices.Map().Members()

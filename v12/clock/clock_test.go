@@ -171,8 +171,8 @@ func TestGrace(t *testing.T) {
 	}
 }
 
-// TestFirstWriteAfterSilence fails if that write relies on an old comparison, or if a health check does
-// not.
+// TestFirstWriteAfterSilence fails if that write relies on an old comparison, or if a health check
+// does not.
 func TestFirstWriteAfterSilence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &store{[]time.Duration{0, 0, 0, 0}}

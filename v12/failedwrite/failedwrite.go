@@ -1,6 +1,6 @@
-// Package failedwrite remembers that a write has failed. Clients retry all night, and each attempt could
-// leave shards that nothing refers to. So after a failure, an API service first tries whether an
-// upload can succeed, in a way that stores no shard. The flag itself never refuses anything.
+// Package failedwrite remembers that a write has failed. Clients retry all night, and each attempt
+// could leave shards that nothing refers to. So after a failure, an API service first tries whether
+// an upload can succeed, in a way that stores no shard. The flag itself never refuses anything.
 package failedwrite
 
 import (
@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// minAge is how long a flag stays raised after the last failure. One success is not enough to lower it,
-// because a fault may hit only some names, or only large objects.
+// minAge is how long a flag stays raised after the last failure. One success is not enough to lower
+// it, because a fault may hit only some names, or only large objects.
 const minAge = 30 * time.Second
 
 // Flag says whether the next write needs a check. The zero value is not raised. It is safe for

@@ -219,7 +219,7 @@ func TestStop(t *testing.T) {
 }
 
 // TestContinueWaitsOnce fails if a slow check delays each read of a body, or if a body that resumes
-// after a pause goes on with an old fact.
+// after a pause uses an old fact.
 func TestContinueWaitsOnce(t *testing.T) {
 	const takes = 1500 * time.Millisecond
 

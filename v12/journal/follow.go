@@ -8,9 +8,9 @@ import (
 	"gostore/chapter12/fresh"
 )
 
-// A round costs two dozen requests, even if it finds nothing. So the writer runs one only if the state
-// of the index differs from that at the start of the last round. A round may itself write to the
-// index. Then another one follows, which finds nothing.
+// A round costs two dozen requests, even if it finds nothing. So the writer runs one only if the
+// state of the index differs from that at the start of the last round. A round may itself write to
+// the index. Then another one follows, which finds nothing.
 
 // rounds returns the check that runs the rounds.
 func (w *Writer) rounds() *fresh.Check {

@@ -42,8 +42,8 @@ func withFollower(t *testing.T, test func(t *testing.T, w *Writer, newRounds fun
 	})
 }
 
-// TestUnchangedIndexNeedsNoRound fails if an idle store runs a round for each poll, or if its journal
-// seems to fall behind.
+// TestUnchangedIndexNeedsNoRound fails if an idle store runs a round for each poll, or if its
+// journal seems to fall behind.
 func TestUnchangedIndexNeedsNoRound(t *testing.T) {
 	withFollower(t, func(t *testing.T, w *Writer, newRounds func() int) {
 		asked := time.Now().Add(-time.Second)
@@ -55,8 +55,8 @@ func TestUnchangedIndexNeedsNoRound(t *testing.T) {
 	})
 }
 
-// TestDoubtStartsRound fails if the journal calls itself complete without evidence, or follows a change
-// only after a minute.
+// TestDoubtStartsRound fails if the journal calls itself complete without evidence, or follows a
+// change only after a minute.
 func TestDoubtStartsRound(t *testing.T) {
 	for name, change := range map[string]func(w *Writer, index *es.State){
 		"a write":               func(_ *Writer, index *es.State) { index.Highest[0]++ },
@@ -82,7 +82,8 @@ func TestDoubtStartsRound(t *testing.T) {
 	}
 }
 
-// TestLostSegmentStartsRound fails if an idle store waits a minute before it replaces a lost segment.
+// TestLostSegmentStartsRound fails if an idle store waits a minute before it replaces a lost
+// segment.
 func TestLostSegmentStartsRound(t *testing.T) {
 	withFollower(t, func(t *testing.T, w *Writer, newRounds func() int) {
 		w.segments = []es.Blob{{Hash: hash.Hash{1}}}

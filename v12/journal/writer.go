@@ -185,7 +185,8 @@ func (w *Writer) checkCounter(ctx context.Context, hasChanges bool) error {
 	return nil
 }
 
-// Run makes a round whenever Follow has found a change, and at least once a minute, until ctx is done.
+// Run makes a round whenever Follow has found a change, and at least once a minute, until ctx is
+// done.
 func (w *Writer) Run(ctx context.Context) {
 	w.rounds().Run(ctx)
 }

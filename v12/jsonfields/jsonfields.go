@@ -1,5 +1,5 @@
-// Package jsonfields keeps the fields of a JSON object that a later release has added. Decoding into a
-// struct and encoding that again would erase them.
+// Package jsonfields keeps the fields of a JSON object that a later release has added. Decoding
+// into a struct and encoding that again would erase them.
 package jsonfields
 
 import (
@@ -12,8 +12,8 @@ import (
 // which contains it can be compared.
 type Unknown string
 
-// FindUnknown returns the fields of the object stored that are missing in known, the struct into which it
-// was decoded.
+// FindUnknown returns the fields of the object stored that are missing in known, the struct into
+// which it was decoded.
 func FindUnknown(stored []byte, known any) (Unknown, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(stored, &fields); err != nil {

@@ -93,8 +93,8 @@ func TestOtherMessages(t *testing.T) {
 	require.Empty(t, board.Warnings())
 }
 
-// TestWrongClock fails if maintenance hears of a wrong clock only a minute after the program has found
-// it, or keeps reporting it after its correction.
+// TestWrongClock fails if maintenance hears of a wrong clock only a minute after the program has
+// found it, or keeps reporting it after its correction.
 func TestWrongClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broker := &fakeBroker{}
@@ -110,7 +110,8 @@ func TestWrongClock(t *testing.T) {
 		require.Error(t, watcher.Check())
 		for range 20 {
 			synctest.Wait()
-			require.Equal(t, map[string]clock.Offset{"API service host:1": clock.Offset(24 * time.Hour)}, board.WrongClocks())
+			want := map[string]clock.Offset{"API service host:1": clock.Offset(24 * time.Hour)}
+			require.Equal(t, want, board.WrongClocks())
 			time.Sleep(interval)
 		}
 		require.Empty(t, board.Warnings())

@@ -71,8 +71,9 @@ func countQuotas(ctx context.Context, metadata *es.Client) (quota.Limits, quota.
 	return limits, count, err
 }
 
-// recountQuotas replaces the count after a recovery. The journal does not have it, and an API service
-// that was idle would take full buckets for empty. After a failure, that lasts until maintenance counts.
+// recountQuotas replaces the count after a recovery. The journal does not have it, and an API
+// service that was idle would take full buckets for empty. After a failure, that lasts until
+// maintenance counts.
 func (a *admin) recountQuotas(ctx context.Context, metadata *es.Client) {
 	ctx, cancel := context.WithTimeout(ctx, quota.MaxCountAge)
 	defer cancel()

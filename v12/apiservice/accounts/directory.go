@@ -108,8 +108,8 @@ func (d *Directory) Authenticate(verify func(signature.Secrets) (signature.Signa
 }
 
 // Current returns an account with the permissions that it has now. The result has no permissions if
-// the account was removed, or if account.Secret is no longer valid. It fails when Find does. It may be
-// called for each read of a body: it waits for the accounts only after a pause.
+// the account was removed, or if account.Secret is no longer valid. It fails when Find does. It may
+// be called for each read of a body: it waits for the accounts only after a pause.
 func (d *Directory) Current(account Account) (Account, error) {
 	if d.needsCopy(account.Key) {
 		d.check.Continue(context.Background(), reloadAge)

@@ -68,8 +68,8 @@ func newGate(index index, loadCounter func(context.Context) (es.Counter, error),
 	return g
 }
 
-// Admit returns nil if the gate is open after a recent check. It never refuses because of a check that
-// had ended before the call, so a refusal ends with its cause.
+// Admit returns nil if the gate is open after a recent check. It never refuses because of a check
+// that had ended before the call, so a refusal ends with its cause.
 func (g *Gate) Admit(ctx context.Context) error {
 	age := maxAge
 	if !g.isOpen.Load() || errors.Is(g.check.Last(), es.ErrUnreachable) {

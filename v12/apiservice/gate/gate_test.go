@@ -197,7 +197,8 @@ func TestHandler(t *testing.T) {
 	require.Equal(t, http.StatusNotFound, status())
 }
 
-// TestFirstRequestAfterSilence fails if that request reaches an index that was not checked just before.
+// TestFirstRequestAfterSilence fails if that request reaches an index that was not checked just
+// before.
 func TestFirstRequestAfterSilence(t *testing.T) {
 	for _, fault := range []error{es.ErrTooNew, es.ErrUnreachable} {
 		synctest.Test(t, func(t *testing.T) {

@@ -34,8 +34,8 @@ func (m *Monitor) noticeChanges(previous, beat Beat) {
 	}
 }
 
-// markLate marks the data services whose heartbeat has just become overdue, and reports whether there
-// are any. The caller must hold mu.
+// markLate marks the data services whose heartbeat has just become overdue, and reports whether
+// there are any. The caller must hold mu.
 func (m *Monitor) markLate() bool {
 	found := false
 	for address, last := range m.last {
@@ -55,8 +55,8 @@ type Probe struct {
 	FreeForRepairs int64     // bytes
 }
 
-// NoteProbe records a probe that a data service has reported in a response. What the heartbeats of an
-// idle one say may be a minute old.
+// NoteProbe records a probe that a data service has reported in a response. What the heartbeats of
+// an idle one say may be a minute old.
 func (m *Monitor) NoteProbe(address string, probe Probe) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -23,8 +23,8 @@ func causesChange(m *Monitor, do func()) bool {
 	}
 }
 
-// TestWhatIsAChange fails if ordinary heartbeats wake an idle store, or if it sleeps through a restart
-// or a replaced disk.
+// TestWhatIsAChange fails if ordinary heartbeats wake an idle store, or if it sleeps through a
+// restart or a replaced disk.
 func TestWhatIsAChange(t *testing.T) {
 	for name, test := range map[string]struct {
 		store, sender, body string

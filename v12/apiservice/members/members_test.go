@@ -123,8 +123,8 @@ func simulate(t *testing.T, syncs *atomic.Int64) (*Members, *rabbitmq.Client) {
 	return m, brokerClient
 }
 
-// TestMembersRest fails if an idle store keeps reading the map, or if it sleeps through a new weight or
-// a member that is down.
+// TestMembersRest fails if an idle store keeps reading the map, or if it sleeps through a new
+// weight or a member that is down.
 func TestMembersRest(t *testing.T) {
 	bubble.Run(t, func(t *testing.T) {
 		var syncs atomic.Int64

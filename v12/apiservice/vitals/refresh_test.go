@@ -47,8 +47,8 @@ func timeRefresh(t *testing.T, monitor *Monitor) time.Duration {
 	return time.Since(began)
 }
 
-// TestRefreshFindsNewProblem fails if a report calls an idle API service ready because of an old check,
-// or if that checks itself more than once a minute.
+// TestRefreshFindsNewProblem fails if a report calls an idle API service ready because of an old
+// check, or if that checks itself more than once a minute.
 func TestRefreshFindsNewProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		broker := &fakeBroker{}
@@ -81,8 +81,8 @@ func TestHungSelfCheck(t *testing.T) {
 	})
 }
 
-// TestRefreshWaitsOnlyIfUseful fails if a report waits for an API service of release 1.2, which checks
-// itself every second, or for one that has stopped.
+// TestRefreshWaitsOnlyIfUseful fails if a report waits for an API service of release 1.2, which
+// checks itself every second, or for one that has stopped.
 func TestRefreshWaitsOnlyIfUseful(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		monitor := NewMonitor(&fakeBroker{})

@@ -22,8 +22,8 @@ const probeTimeout = time.Second
 //	GET /maintenance/clock         returns what is known, without waiting for the disk
 //	GET /maintenance/clock?probe   probes the disk first
 //
-// The body is the time for a removal. The header Unreadable has the partitions that cannot be listed,
-// and the header Disk a probe.Result in JSON.
+// The body is the time for a removal. The header Unreadable has the partitions that cannot be
+// listed, and the header Disk a probe.Result in JSON.
 func WithStatus(next http.Handler, shards *store.Store, disk *probe.Disk) http.Handler {
 	get := func(w http.ResponseWriter, r *http.Request) error {
 		if r.URL.Query().Has("probe") {

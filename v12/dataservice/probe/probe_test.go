@@ -73,8 +73,8 @@ func TestIdleDiskRests(t *testing.T) {
 	})
 }
 
-// TestBusyDiskIsProbed fails if a disk could hang unnoticed during one long request, or does not rest
-// again afterwards.
+// TestBusyDiskIsProbed fails if a disk could hang unnoticed during one long request, or does not
+// rest again afterwards.
 func TestBusyDiskIsProbed(t *testing.T) {
 	withDisk(t, func(t *testing.T, d *Disk) {
 		go serve(d, 20*time.Second+interval/4)

@@ -66,8 +66,8 @@ func (d *Disk) CheckPresent() error {
 	return d.dir.CheckRoot()
 }
 
-// Ready is for a health check. It probes the disk, unless that has just happened, and returns an error
-// if the disk does not take new files.
+// Ready is for a health check. It probes the disk, unless that has just happened, and returns an
+// error if the disk does not take new files.
 func (d *Disk) Ready() error {
 	ctx, cancel := context.WithTimeout(context.Background(), hangTimeout)
 	defer cancel()

@@ -240,8 +240,8 @@ func TestNoChecksWithoutRequests(t *testing.T) {
 	})
 }
 
-// TestFirstRequestAfterSilence fails if that request goes to a node that was cut off meanwhile, or to
-// the faster one of two clusters.
+// TestFirstRequestAfterSilence fails if that request goes to a node that was cut off meanwhile, or
+// to the faster one of two clusters.
 func TestFirstRequestAfterSilence(t *testing.T) {
 	simulate(t, "a,b", func(_ *testing.T, n *network) {
 		n.requireUses("a")

@@ -502,8 +502,9 @@ func (p *program) checkReady(ctx context.Context) error {
 	return p.dataServices.Ready()
 }
 
-// isWorking reports whether this program has just used the metadata, the broker and the data services.
-// A round of the journal needs them, and runs whenever the poll fails or the heartbeats change.
+// isWorking reports whether this program has just used the metadata, the broker and the data
+// services. A round of the journal needs them, and runs whenever the poll fails or the heartbeats
+// change.
 //
 // The heartbeats also arrive while this program cannot reach their senders, so it asks one of them.
 func (p *program) isWorking(ctx context.Context) bool {

@@ -16,8 +16,9 @@ import (
 // refreshTimeout is how long a report waits for new facts.
 const refreshTimeout = 2 * time.Second
 
-// report gathers the facts about the store, and adds the verdicts on them. It takes at most about three
-// seconds, whatever hangs: slow questions go on in the background, and old facts are not evidence.
+// report gathers the facts about the store, and adds the verdicts on them. It takes at most about
+// three seconds, whatever hangs: slow questions go on in the background, and old facts are not
+// evidence.
 func (p *program) report(ctx context.Context) status.Report {
 	p.refresh(ctx)
 

@@ -34,8 +34,8 @@ type document interface {
 	Save(ctx context.Context, v any) error
 }
 
-// New returns the commands that "admin pause" and "admin scan" write into these documents. anyWritten
-// reports whether one of them was written since it was loaded or saved.
+// New returns the commands that "admin pause" and "admin scan" write into these documents.
+// anyWritten reports whether one of them was written since it was loaded or saved.
 func New(pause, scan document, anyWritten func(context.Context) (bool, error), log *slog.Logger) *Commands {
 	c := &Commands{log: log, anyWritten: anyWritten}
 	c.pause = watcher{document: pause, changed: &c.changed}
@@ -61,8 +61,8 @@ func (c *Commands) pollIfNeeded(ctx context.Context) error {
 	return c.Poll(ctx)
 }
 
-// Run polls whenever that is asked for, until ctx is done. It logs no error. A pause ends even if polls
-// fail, and a failure of the index is logged when maintenance saves its report there.
+// Run polls whenever that is asked for, until ctx is done. It logs no error. A pause ends even if
+// polls fail, and a failure of the index is logged when maintenance saves its report there.
 func (c *Commands) Run(ctx context.Context) {
 	c.check.Run(ctx)
 }

@@ -120,8 +120,8 @@ func TestFailedStepStopsNoOther(t *testing.T) {
 	require.EqualError(t, c.RunSteps(t.Context(), first, second), "first\nsecond")
 }
 
-// TestCheapPoll fails if an idle store reads both documents at each poll, or if it skips them although
-// there may be a command, or time to count down.
+// TestCheapPoll fails if an idle store reads both documents at each poll, or if it skips them
+// although there may be a command, or time to count down.
 func TestCheapPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isWritten bool

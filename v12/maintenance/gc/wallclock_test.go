@@ -46,7 +46,8 @@ func (v voters) Map() *placement.Map {
 	return placement.NewMap(changes)
 }
 
-// clockAmong returns a confirmed clock, and data services whose clocks are ahead of it by these offsets.
+// clockAmong returns a confirmed clock, and data services whose clocks are ahead of it by these
+// offsets.
 func clockAmong(offsets ...time.Duration) *WallClock {
 	return &WallClock{
 		checkedAt:    time.Now(),

@@ -51,8 +51,8 @@ func (d *oneDisk) Used(context.Context, string) (int64, error) {
 	return 7, nil
 }
 
-// TestStatusIsOneRequest fails if a data service is asked for each fact, or if the last probe of a hung
-// disk passes for a new one.
+// TestStatusIsOneRequest fails if a data service is asked for each fact, or if the last probe of a
+// hung disk passes for a new one.
 func TestStatusIsOneRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &objectstream.Disk{Age: time.Minute, Used: 1, Free: 2, FreeForRepairs: 3}
@@ -66,8 +66,8 @@ func TestStatusIsOneRequest(t *testing.T) {
 	})
 }
 
-// TestStatusOfOldRelease fails if a data service of release 1.2 looks full, empty or unable to delete
-// during an upgrade.
+// TestStatusOfOldRelease fails if a data service of release 1.2 looks full, empty or unable to
+// delete during an upgrade.
 func TestStatusOfOldRelease(t *testing.T) {
 	for _, removeErr := range []error{nil, errors.New("read-only")} {
 		a := &oneDisk{removeErr: removeErr}
@@ -79,8 +79,8 @@ func TestStatusOfOldRelease(t *testing.T) {
 	}
 }
 
-// TestSilentDiskIsAskedAgain fails if maintenance overlooks a restart because the new process has sent
-// its first heartbeat before it could respond.
+// TestSilentDiskIsAskedAgain fails if maintenance overlooks a restart because the new process has
+// sent its first heartbeat before it could respond.
 func TestSilentDiskIsAskedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &oneDisk{status: objectstream.Status{Clock: "first 1"}}

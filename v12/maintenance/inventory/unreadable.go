@@ -18,9 +18,9 @@ const unreadablePrefix = "unreadable "
 // so it is evidence neither that a shard exists nor that it is gone.
 type Unreadable map[string][]string
 
-// Split returns the clocks in the statuses of data services, and the partitions that these know to be
-// unreadable. Each data service gets an entry, which is usually empty. Only a list finds all of these
-// partitions.
+// Split returns the clocks in the statuses of data services, and the partitions that these know to
+// be unreadable. Each data service gets an entry, which is usually empty. Only a list finds all of
+// these partitions.
 func Split(statuses map[string]objectstream.Status) (Clocks, Unreadable) {
 	clocks := Clocks{}
 	unreadable := Unreadable{}

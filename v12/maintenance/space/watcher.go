@@ -21,8 +21,8 @@ const (
 	watermarksAge = time.Minute // they rarely change, and reading them is expensive
 )
 
-// Watcher finds the disks that are short of space. A count of the shards measures them too, but may be
-// an hour old. It is safe for concurrent use.
+// Watcher finds the disks that are short of space. A count of the shards measures them too, but may
+// be an hour old. It is safe for concurrent use.
 type Watcher struct {
 	dataServices dataServices
 	usedBytes    func() map[string]int64

@@ -28,8 +28,8 @@ const (
 	restPause = quota.MaxCountAge / 2
 )
 
-// Worker counts the buckets with a quota whenever the metadata has changed, and publishes the counts.
-// Its Latest and Warnings may be called while it runs.
+// Worker counts the buckets with a quota whenever the metadata has changed, and publishes the
+// counts. Its Latest and Warnings may be called while it runs.
 type Worker struct {
 	metadata *es.Client
 	counter  *Counter

@@ -57,8 +57,8 @@ func (w *Worker) lastCount() time.Time {
 	return w.count.Began
 }
 
-// TestWorkerFollowsChanges fails if a new quota or a write waits for the pause of an idle store, or if
-// such a store counts all the time, or so rarely that the API services distrust the count.
+// TestWorkerFollowsChanges fails if a new quota or a write waits for the pause of an idle store, or
+// if such a store counts all the time, or so rarely that the API services distrust the count.
 func TestWorkerFollowsChanges(t *testing.T) {
 	bubble.Run(t, func(t *testing.T) {
 		w := startWorker(t)

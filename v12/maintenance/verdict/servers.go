@@ -12,7 +12,8 @@ const (
 	// maxProbeAge is how long a probe is evidence. A report asks for a new one, but does not wait for a
 	// timeout. So an older one means that something is slow to respond.
 	maxProbeAge = 8 * time.Second
-	// maxFailedProbeAge is the same for a probe that has found a problem. It allows for two that time out.
+	// maxFailedProbeAge is the same for a probe that has found a problem. It allows for two that time
+	// out.
 	maxFailedProbeAge = 30 * time.Second
 )
 

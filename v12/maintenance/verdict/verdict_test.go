@@ -130,8 +130,8 @@ func TestOldDiskProbe(t *testing.T) {
 	}
 }
 
-// TestOldServerProbe fails if a probe from the idle time vouches for a server that hangs, or if a probe
-// counts as old only because it has timed out.
+// TestOldServerProbe fails if a probe from the idle time vouches for a server that hangs, or if a
+// probe counts as old only because it has timed out.
 func TestOldServerProbe(t *testing.T) {
 	errTimeout := errors.New("timeout")
 
