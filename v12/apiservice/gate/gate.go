@@ -25,6 +25,8 @@ const maxAge = time.Second
 // takes minutes to raise it that far, unless it adopts a recovered index.
 const maxLag = 100
 
+var errUnconfirmed = httpd.Unavailable("too few data services are alive to confirm that the metadata is up to date")
+
 // index is what a gate needs of an es.Client.
 type index interface {
 	Recheck(ctx context.Context) error
@@ -37,6 +39,7 @@ type heartbeats interface {
 	Live() ([]string, error)
 	CheckStore(ctx context.Context) error
 	Counters() map[string]int64
+	LastCounters() map[string]int64
 }
 
 // Gate admits or refuses requests. All requests of one second share a check. It is safe for
@@ -51,7 +54,6 @@ type Gate struct {
 	storeID atomic.Value // a string: the ID that the index had at the last check
 
 	acceptedCounter atomic.Int64 // of the index, when it was last up to date
-	missedCounter   atomic.Int64 // of the disks, when the index was last outdated
 }
 
 // New returns a closed gate. Once Run is running, it opens at the first check that succeeds.
@@ -91,7 +93,7 @@ func (g *Gate) Admit(ctx context.Context) error {
 func (g *Gate) openOrClose(ctx context.Context) error {
 	if err := g.checkIndex(ctx); err != nil {
 		isWrong := errors.Is(err, es.ErrLost) || errors.Is(err, es.ErrOutdated) || errors.Is(err, es.ErrTooNew)
-		if isWrong || g.isLeftBehind() {
+		if isWrong || errors.Is(err, errUnconfirmed) || g.isLeftBehind() {
 			g.isOpen.Store(false)
 		}
 		return err
@@ -138,19 +140,19 @@ func (g *Gate) checkIndex(ctx context.Context) error {
 // checkCounter compares the counter in the index with those in the heartbeats.
 func (g *Gate) checkCounter(ctx context.Context) error {
 	onDisks := g.dataServices.Counters()
+	lastHeard := es.ConfirmedCounter(g.dataServices.LastCounters())
 	counter, err := g.loadCounter(ctx)
 	if err != nil {
 		return err
 	}
 
 	if err := counter.Check(onDisks); err != nil {
-		g.missedCounter.Store(es.ConfirmedCounter(onDisks))
 		return err
 	}
 
 	// An index does not become current because the disks that know better fall silent.
-	if counter.Value < g.missedCounter.Load() && len(onDisks) < rs.DataShards {
-		return httpd.Unavailable("too few data services are alive to confirm that the metadata is up to date")
+	if counter.Value < lastHeard && len(onDisks) < rs.DataShards {
+		return errUnconfirmed
 	}
 
 	g.acceptedCounter.Store(counter.Value)

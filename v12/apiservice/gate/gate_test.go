@@ -23,7 +23,8 @@ type facts struct {
 	storeID string
 	inIndex int64 // the counter
 	onDisks int64
-	silent  int // disks
+	silent  int   // disks
+	last    int64 // the counter of the silent disks, when they were last heard
 
 	indexErr   error
 	counterErr error
@@ -51,6 +52,14 @@ func (f fakeDisks) Counters() map[string]int64 {
 	return counters
 }
 
+func (f fakeDisks) LastCounters() map[string]int64 {
+	counters := f.Counters()
+	for disk := range f.silent {
+		counters["silent"+strconv.Itoa(disk)] = f.last
+	}
+	return counters
+}
+
 // gateWith returns a gate that is not running yet.
 func gateWith(f *facts) *Gate {
 	load := func(context.Context) (es.Counter, error) { return es.Counter{Value: f.inIndex}, f.counterErr }
@@ -61,7 +70,6 @@ func gateWith(f *facts) *Gate {
 func TestAdmit(t *testing.T) {
 	healthy := facts{inIndex: 7, onDisks: 7}
 	outdated := facts{inIndex: 6, onDisks: 7}
-	errTooFew := errors.New("too few data services")
 
 	tests := map[string]struct {
 		history []facts
@@ -88,9 +96,10 @@ func TestAdmit(t *testing.T) {
 		"outdated, partial list":   {[]facts{healthy, {onDisks: 7, silent: 4, listErr: errDown}}, es.ErrOutdated},
 		"outdated, then down":      {[]facts{healthy, outdated, {indexErr: errDown}}, errDown},
 		"outdated, then recovered": {[]facts{outdated, healthy}, nil},
-		"recovered, three disks":   {[]facts{outdated, {inIndex: 7, onDisks: 7, silent: 3}}, nil},
-		"three disks agree":        {[]facts{outdated, {inIndex: 6, onDisks: 6, silent: 3}}, errTooFew},
-		"four disks agree":         {[]facts{outdated, {inIndex: 6, onDisks: 6, silent: 2}}, nil},
+		"recovered, three disks":   {[]facts{outdated, {inIndex: 7, onDisks: 7, silent: 3, last: 7}}, nil},
+		"three disks agree":        {[]facts{outdated, {inIndex: 6, onDisks: 6, silent: 3, last: 7}}, errUnconfirmed},
+		"four disks agree":         {[]facts{outdated, {inIndex: 6, onDisks: 6, silent: 2, last: 7}}, nil},
+		"silent before the check":  {[]facts{healthy, {inIndex: 6, silent: 6, last: 7}}, errUnconfirmed},
 
 		"down, disks 100 ahead": {[]facts{healthy, {indexErr: errDown, onDisks: 107}}, nil},
 		"down, disks 101 ahead": {[]facts{healthy, {indexErr: errDown, onDisks: 108}}, errDown},

@@ -1,6 +1,7 @@
 package heartbeat
 
 import (
+	"maps"
 	"strconv"
 	"strings"
 )
@@ -19,6 +20,22 @@ func (m *Monitor) Counters() map[string]int64 {
 		}
 	}
 	return counters
+}
+
+// LastCounters is like Counters, but includes what dead disks have said last.
+func (m *Monitor) LastCounters() map[string]int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.lastCounters)
+}
+
+// noteCounter records the counter in a heartbeat. The caller must hold mu.
+func (m *Monitor) noteCounter(beat Beat) {
+	_, known := m.lastCounters[beat.ID]
+	hasSpace := known || len(m.lastCounters) < maxServices
+	if beat.IsOurs && hasSpace {
+		m.lastCounters[beat.ID] = beat.counter
+	}
 }
 
 // parseCounter returns the counter in the heartbeat "ADDRESS FREE ID WEIGHT DOMAIN COUNTER", or 0.

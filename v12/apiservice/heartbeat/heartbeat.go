@@ -54,6 +54,8 @@ type Monitor struct {
 	mu   sync.Mutex
 	last map[string]Beat // by address
 
+	lastCounters map[string]int64 // by the ID of the disk, even if it is dead
+
 	owners map[string]owner // by address, for all stores
 	joined joinedStore
 
@@ -98,7 +100,12 @@ func (b Beat) Differs(member placement.Change) bool {
 
 // NewMonitor returns a monitor that listens while broker runs.
 func NewMonitor(broker *rabbitmq.Client) *Monitor {
-	m := &Monitor{broker: broker, last: map[string]Beat{}, owners: map[string]owner{}}
+	m := &Monitor{
+		broker:       broker,
+		last:         map[string]Beat{},
+		lastCounters: map[string]int64{},
+		owners:       map[string]owner{},
+	}
 
 	broker.Overhear = m.recordOwner
 	broker.Subscribe(exchange, func(_ context.Context, message rabbitmq.Message) {
@@ -142,6 +149,7 @@ func (m *Monitor) hear(message rabbitmq.Message) {
 	beat.keepProbe(previous)
 
 	m.last[address] = beat
+	m.noteCounter(beat)
 	m.noticeChanges(previous, beat)
 }
 

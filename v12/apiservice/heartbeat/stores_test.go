@@ -25,7 +25,8 @@ func TestLiveAfterRecovery(t *testing.T) {
 			m.hear(rabbitmq.Message{Store: store, Body: []byte(heartbeat)})
 		}
 		justRecovered := func() *Monitor {
-			m := &Monitor{broker: brokerClient, last: map[string]Beat{}, owners: map[string]owner{}}
+			m := unconnectedMonitor(t)
+			m.broker = brokerClient // which is running, and takes no more subscriptions
 			m.recordOwner(rabbitmq.Message{Store: store, Body: []byte("localhost:1 10")})
 			m.recordOwner(rabbitmq.Message{Store: store, Body: []byte("localhost:2 10")})
 			m.recordOwner(rabbitmq.Message{Store: "other/ID", Body: []byte("localhost:3 10")})
