@@ -186,3 +186,19 @@ func TestFirstWriteAfterSilence(t *testing.T) {
 		require.Error(t, w.Ready())
 	})
 }
+
+// TestHungMajorityDelaysOnlyOneRequest fails if reads that need no disk wait for each comparison.
+func TestHungMajorityDelaysOnlyOneRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &store{[]time.Duration{0, 0, 0, hung, hung, hung}}
+		w := s.watcher(t)
+		require.Zero(t, w.OwnOffset())
+
+		for _, pause := range []time.Duration{0, time.Second, 3 * time.Second, time.Hour} {
+			time.Sleep(pause)
+			began := time.Now()
+			require.Zero(t, w.OwnOffset())
+			require.Zero(t, time.Since(began), "after a pause of %v", pause)
+		}
+	})
+}

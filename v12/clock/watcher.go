@@ -88,9 +88,9 @@ func (w *Watcher) Latest() Comparison {
 }
 
 // OwnOffset returns how far our clock is ahead, or 0 unless it is known to be wrong. That costs
-// a reading of the clock. Only if the latest comparison is outdated, it waits for a new one.
+// a reading of the clock. It waits for a comparison only after a pause, or a jump.
 func (w *Watcher) OwnOffset() Offset {
-	return w.current(maxAge).ownOffset
+	return w.continued().ownOffset
 }
 
 // current returns the latest result, or a new one if that is older than age, or no longer valid.
@@ -121,7 +121,7 @@ func (r *result) hasJumped() bool {
 	return gain(r.Began, time.Now()).Abs() > maxDelay
 }
 
-// continued is like current, for callers that may ask for each of many versions.
+// continued is like current, for callers that ask for each request, or each of many versions.
 func (w *Watcher) continued() *result {
 	if !w.isValid(w.latest.Load()) {
 		return w.current(maxAge)
@@ -131,10 +131,9 @@ func (w *Watcher) continued() *result {
 	return w.latest.Load()
 }
 
-// Check returns a 503 for clients while our clock is known to be wrong. It waits for a comparison
-// only after a pause, or a jump.
+// Check returns a 503 for clients while our clock is known to be wrong. It waits like OwnOffset.
 func (w *Watcher) Check() error {
-	return Refusal(w.continued().ownOffset)
+	return Refusal(w.OwnOffset())
 }
 
 // Ready is like Check, for a health check. It accepts the comparison of an idle store.

@@ -108,11 +108,11 @@ func (c *Check) beginEarly(maxAge time.Duration) {
 }
 
 // Continue is for a caller that asks again and again, such as for each read of a body. It keeps the
-// checks going, and waits like Await only if they have rested for maxAge. With Await, a check that
+// checks going, and waits like Refresh only if they have rested for maxAge. With Await, a check that
 // takes longer than maxAge would delay every single call.
 func (c *Check) Continue(ctx context.Context, maxAge time.Duration) {
 	if c.hasRested(maxAge) {
-		_ = c.Await(ctx, maxAge) // the function has stored the result
+		c.Refresh(ctx, maxAge)
 	}
 }
 
@@ -134,8 +134,8 @@ func (c *Check) hasRested(pause time.Duration) bool {
 	return false
 }
 
-// Refresh is like Await, for a report that shows the findings with their age. It does not wait while
-// the check fails: then the check is being repeated anyway, and may hang.
+// Refresh is like Await, for a caller that can go on with older findings. It does not wait while the
+// check fails: then the check is being repeated anyway, and may hang.
 func (c *Check) Refresh(ctx context.Context, maxAge time.Duration) {
 	if err := c.Last(); err == nil || errors.Is(err, errNotChecked) {
 		_ = c.Await(ctx, maxAge) // the function has stored the result
