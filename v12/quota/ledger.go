@@ -73,8 +73,7 @@ func (l *Ledger) Claim(ctx context.Context, write Write) (*Claim, error) {
 
 	claim := &Claim{ledger: l, account: account, write: write}
 	if !write.Unsigned {
-		claim.left = write.Size
-		account.claimed += write.Size
+		claim.reserve(write.Size)
 	}
 	return claim, nil
 }
@@ -139,6 +138,13 @@ type Claim struct {
 	left    int64        // bytes that may still be stored
 	stored  int64        // bytes
 	pieces  recentWrites // when they were stored
+}
+
+// reserve takes size more bytes of the quota. The caller must hold the ledger's mu.
+func (c *Claim) reserve(size int64) {
+	c.left += size
+	c.account.claimed += size
+	c.ledger.check.Within(MaxAge) // reload goes on from there
 }
 
 // Complete notes that the write has succeeded with this size, including its pieces.

@@ -58,7 +58,6 @@ func (c *Claim) grow(size int64) error {
 		return err
 	}
 
-	c.left += size
-	c.account.claimed += size
+	c.reserve(size)
 	return nil
 }

@@ -22,6 +22,11 @@ func (l *Ledger) reload(ctx context.Context) error {
 		l.lastPoll = next
 	}
 
+	// A count replaces the writes that ended before it began. Only frequent polls tell when that was.
+	if l.hasUncountedWrites() {
+		l.check.Within(MaxAge)
+	}
+
 	if errors.Is(err, ErrDamaged) && !errors.Is(l.check.Last(), ErrDamaged) {
 		l.log.Error("cannot read the quotas, so the last known ones hold", "error", err)
 	}
@@ -30,14 +35,14 @@ func (l *Ledger) reload(ctx context.Context) error {
 
 // refresh reads the limits and the count, unless they are young enough.
 func (l *Ledger) refresh(ctx context.Context) error {
-	age := MaxAge
-	if !l.knowsLimits() {
-		age = 0
+	if l.knowsLimits() {
+		l.check.Refresh(ctx, MaxAge) // after an error, the last ones hold
+		return context.Cause(ctx)
 	}
 
-	err := l.check.Await(ctx, age)
-	if l.knowsLimits() && ctx.Err() == nil {
-		return nil // the last ones hold, and a missing count stops no write
+	err := l.check.Await(ctx, 0)
+	if l.knowsLimits() {
+		return nil // a missing count stops no write
 	}
 	return err
 }
@@ -47,6 +52,19 @@ func (l *Ledger) knowsLimits() bool {
 	defer l.mu.Unlock()
 
 	return l.accounts != nil
+}
+
+// hasUncountedWrites reports whether a write is running, or not yet part of a count.
+func (l *Ledger) hasUncountedWrites() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	for _, account := range l.accounts {
+		if account.claimed > 0 || account.written.total > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // poll is one successful reading of the limits and the count.
