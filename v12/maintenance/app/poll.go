@@ -32,9 +32,12 @@ func (p *program) poll(ctx context.Context, stop context.CancelCauseFunc) {
 
 		// After an error the state is empty, which counts as a change. So the workers find out why.
 		p.journal.Follow(index, began)
-		p.quotas.Follow(ctx, index)
 
-		task.Sleep(ctx, pollInterval-time.Since(began))
+		// The quotas ask another index, which must not delay the next poll if it hangs.
+		next := began.Add(pollInterval)
+		p.quotas.Follow(ctx, index, next)
+
+		task.Sleep(ctx, time.Until(next))
 	}
 }
 

@@ -85,14 +85,19 @@ func (w *Worker) Run(ctx context.Context) {
 }
 
 // Follow causes a count if the index of the versions is in another state than at the last call. If
-// there are quotas, it also asks whether uploads have grown. Only one goroutine may call it.
-func (w *Worker) Follow(ctx context.Context, versions es.State) {
+// there are quotas, it also asks whether uploads have grown, and assumes so if it does not know by
+// the deadline. Only one goroutine may call it.
+func (w *Worker) Follow(ctx context.Context, versions es.State, deadline time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+
 	var uploads es.State
 	if w.hasLimits() {
 		uploads, _ = w.metadata.Uploads().State(ctx) // the count reports errors
 	}
 
-	if !versions.Equal(w.versions) || !uploads.Equal(w.uploads) {
+	isUnknown := ctx.Err() != nil
+	if isUnknown || !versions.Equal(w.versions) || !uploads.Equal(w.uploads) {
 		w.changed.Notify()
 	}
 	w.versions = versions

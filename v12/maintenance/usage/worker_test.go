@@ -43,7 +43,7 @@ func startWorker(t *testing.T) *Worker {
 	background.Go(func(ctx context.Context) {
 		for ctx.Err() == nil {
 			state, _ := metadata.Indices().State(ctx) // fails only when the test ends
-			w.Follow(ctx, state)
+			w.Follow(ctx, state, time.Now().Add(time.Second))
 			task.Sleep(ctx, 2*time.Second)
 		}
 	})
