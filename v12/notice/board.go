@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gostore/chapter12/clock"
+	"gostore/chapter12/fresh"
 	"gostore/common/rabbitmq"
 )
 
@@ -24,6 +25,8 @@ const (
 
 // Board receives the notices of all programs. It is safe for concurrent use.
 type Board struct {
+	unreadable fresh.Signal
+
 	mu    sync.Mutex
 	heard map[notice]time.Time
 }
@@ -49,6 +52,9 @@ func (b *Board) hear(_ context.Context, message rabbitmq.Message) {
 	var received notice
 	if err := json.Unmarshal(message.Body, &received); err != nil {
 		return
+	}
+	if received.Unreadable {
+		b.unreadable.Notify() // the data service says more when it is asked
 	}
 	if received.Warning == "" && received.ClockOffset == 0 {
 		return
@@ -76,6 +82,12 @@ func (b *Board) current() []notice {
 	b.forgetOld()
 	oldestFirst := func(x, y notice) int { return b.heard[x].Compare(b.heard[y]) }
 	return slices.SortedFunc(maps.Keys(b.heard), oldestFirst)
+}
+
+// Unreadable returns a channel that is closed when a data service next says that it cannot read a
+// partition.
+func (b *Board) Unreadable() <-chan struct{} {
+	return b.unreadable.Next()
 }
 
 // WrongClocks returns the programs that find their clocks wrong, each with its own offset.

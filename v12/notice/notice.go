@@ -1,9 +1,9 @@
-// Package notice lets any program tell maintenance that its clock is wrong, or that one of its
-// certificates expires soon. The program repeats a notice for as long as it holds, and maintenance
-// forgets one that is no longer repeated.
+// Package notice lets any program tell maintenance that its clock is wrong, that one of its
+// certificates expires soon, or that it cannot read a partition. The program repeats a notice for as
+// long as it holds, and maintenance forgets one that is no longer repeated.
 //
-// Maintenance cannot ask. It does not know the standbys, and only a running program knows which
-// certificates it uses: the files may have been renewed since it started.
+// Maintenance would have to poll for these, or cannot ask at all. It does not know the standbys, and
+// only a running program knows which certificates it uses: the files may have been renewed since.
 package notice
 
 import (
@@ -29,10 +29,11 @@ const (
 	interval = time.Second
 )
 
-// notice is the message. It has either the first two fields, or the last two.
+// notice is the message. It has either an address and one of the next two fields, or the last two.
 type notice struct {
-	Address string `json:"address,omitempty"`
-	Warning string `json:"warning,omitempty"` // about one certificate
+	Address    string `json:"address,omitempty"`
+	Warning    string `json:"warning,omitempty"`    // about one certificate
+	Unreadable bool   `json:"unreadable,omitempty"` // some partition of a data service is
 
 	// There is no time in it, so a delay in the broker cannot make a clock look wrong.
 	Program     string       `json:"program,omitempty"`     // such as "API service host1:8888"
@@ -48,6 +49,14 @@ type Sender struct {
 	// A data service sets neither, because maintenance compares its clock.
 	Program string // such as "API service"
 	Clock   *clock.Watcher
+
+	Disk disk // only of a data service
+}
+
+// disk is implemented by probe.Disk.
+type disk interface {
+	HasUnreadable() bool
+	PartitionsChecked() <-chan struct{}
 }
 
 // notifier is implemented by rabbitmq.Client.
@@ -58,17 +67,26 @@ type notifier interface {
 // Run sends the notices every second while there are any, until ctx is done.
 func (s Sender) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		var compared <-chan struct{}
-		if s.Clock != nil {
-			compared = s.Clock.Compared()
-		}
+		checked := s.nextCheck()
 
 		notices := s.current()
 		if len(notices) == 0 {
-			fresh.Wait(ctx, compared, fresh.RestInterval)
+			fresh.Wait(ctx, checked, fresh.RestInterval)
 		} else {
 			s.sendAndPause(ctx, notices)
 		}
+	}
+}
+
+// nextCheck returns a channel that is closed when there may be a new notice, or nil.
+func (s Sender) nextCheck() <-chan struct{} {
+	switch {
+	case s.Clock != nil:
+		return s.Clock.Compared()
+	case s.Disk != nil:
+		return s.Disk.PartitionsChecked()
+	default:
+		return nil
 	}
 }
 
@@ -83,6 +101,10 @@ func (s Sender) current() []notice {
 		end := cert.Time.UTC().Format(time.RFC3339)
 		text := fmt.Sprintf("the certificate %.100q in %s expires at %s", cert.Subject, cert.Setting, end)
 		notices = append(notices, notice{Address: s.Address, Warning: text})
+	}
+
+	if s.Disk != nil && s.Disk.HasUnreadable() {
+		notices = append(notices, notice{Address: s.Address, Unreadable: true})
 	}
 
 	if s.Clock == nil {

@@ -157,7 +157,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
 	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, fileStore, cfg.orphanAge, log) })
 
-	notices := notice.Sender{Broker: broker, Address: cfg.advertised, Certificates: cfg.certs.Expiries}
+	notices := notice.Sender{Broker: broker, Address: cfg.advertised, Certificates: cfg.certs.Expiries, Disk: disk}
 	workers.Go(notices.Run)
 
 	onShards := disk.InUse(maintenance.Handler(fileStore, cfg.advertised, log))

@@ -38,7 +38,8 @@ type Disk struct {
 	users atomic.Int64  // requests in progress
 	used  chan struct{} // has an element if a request has begun or ended since the last round
 
-	lastProbe atomic.Pointer[probed]
+	lastProbe         atomic.Pointer[probed]
+	partitionsChecked fresh.Signal
 }
 
 // NewDisk returns the disk of root, which is open as dir, and holds shards. It blocks if the disk
@@ -147,6 +148,7 @@ func (d *Disk) checkHealth(context.Context) error {
 func (d *Disk) checkPartitions(context.Context) (took time.Duration, err error) {
 	began := time.Now()
 	err = d.shards.CheckPartitions()
+	d.partitionsChecked.Notify()
 	return time.Since(began), err
 }
 

@@ -52,6 +52,16 @@ func (d *Disk) Refresh(ctx context.Context) {
 	checks.Wait()
 }
 
+// HasUnreadable reports whether a partition is known to be unreadable. It does not wait for the disk.
+func (d *Disk) HasUnreadable() bool {
+	return len(d.shards.Unreadable()) > 0
+}
+
+// PartitionsChecked returns a channel that is closed after the next check of the partitions.
+func (d *Disk) PartitionsChecked() <-chan struct{} {
+	return d.partitionsChecked.Next()
+}
+
 // Free returns how many bytes were free at the last probe, or an error if the disk does not respond.
 func (d *Disk) Free() (int64, error) {
 	return d.watched.Free()

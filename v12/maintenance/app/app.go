@@ -204,6 +204,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	commands := newCommands(metadata, log)
 	disks := inventory.NewDisks(dataServices, dataClient)
 	apiServices := vitals.NewMonitor(broker)
+	notices := notice.NewBoard(broker)
 
 	journalDisks, err := journal.NewDisks(broker, dataServices, dataClient.Client, log)
 	if err != nil {
@@ -249,6 +250,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		ShardClient:  shardClient.WithReserve(objectstream.HalfReserve),
 		Disks:        disks,
 		APIServices:  apiServices,
+		Notices:      notices,
 		References:   metadata.References(),
 		Metadata:     metadata,
 		Indices:      metadata.Indices(),
@@ -258,8 +260,6 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		State:        state,
 		Repaired:     stats.Repaired(),
 	}, log)
-
-	notices := notice.NewBoard(broker)
 
 	log.Info("starting", "version", service.Version())
 

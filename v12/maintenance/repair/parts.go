@@ -25,6 +25,7 @@ type Parts struct {
 	Disks        disks
 	ShardClient  shardClient
 	APIServices  apiServices
+	Notices      notices
 	References   references
 	Metadata     metadata
 	Indices      indices
@@ -58,6 +59,11 @@ type apiServices interface {
 	TakeSuspects() map[string][]hash.Hash
 	MarkVerified(process string, blobHash hash.Hash)
 	Alerted() <-chan struct{}
+}
+
+// notices is implemented by notice.Board.
+type notices interface {
+	Unreadable() <-chan struct{}
 }
 
 // dataClient is implemented by objectstream.Client.

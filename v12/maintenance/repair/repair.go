@@ -172,7 +172,8 @@ func (r *Repairer) awaitNextPass(ctx context.Context, wait time.Duration, scansB
 		task.Sleep(ctx, interval)
 
 		// In these cases, a pass may become due without any news.
-		mustPoll := passErr != nil || isDoubted || r.wasPaused || !r.lastCluster.allRespond()
+		hasFault := passErr != nil || !r.lastCluster.allRespond() || r.lastCluster.unreadable.Any()
+		mustPoll := hasFault || isDoubted || r.wasPaused
 		if !mustPoll {
 			news.await(ctx, min(time.Until(due), fresh.RestInterval))
 		}
@@ -183,6 +184,7 @@ func (r *Repairer) awaitNextPass(ctx context.Context, wait time.Duration, scansB
 type news struct {
 	dataServices <-chan struct{}
 	apiServices  <-chan struct{}
+	unreadable   <-chan struct{}
 	state        <-chan struct{}
 	outdated     <-chan struct{}
 }
@@ -191,6 +193,7 @@ func (r *Repairer) nextNews() news {
 	return news{
 		dataServices: r.parts.DataServices.Changed(),
 		apiServices:  r.parts.APIServices.Alerted(),
+		unreadable:   r.parts.Notices.Unreadable(),
 		state:        r.parts.State.Changed(),
 		outdated:     r.outdated.Next(),
 	}
@@ -204,6 +207,7 @@ func (n news) await(ctx context.Context, limit time.Duration) {
 	select {
 	case <-n.dataServices:
 	case <-n.apiServices:
+	case <-n.unreadable:
 	case <-n.state:
 	case <-n.outdated:
 	case <-ctx.Done():

@@ -25,6 +25,7 @@ import (
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/control"
 	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/notice"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/metrics"
@@ -98,6 +99,7 @@ func newFakeStore() *fakeStore {
 		Disks:        s,
 		ShardClient:  s,
 		APIServices:  &s.api,
+		Notices:      &notice.Board{},
 		References:   s,
 		Metadata:     s,
 		Indices:      s,
