@@ -104,6 +104,21 @@ func restThenBadIndex(t *testing.T, given *suite.Store) {
 	s.requireRefused("gone back in time")
 }
 
+// restThenSilentDisks lets an index go back in time, and stops the disks that know better before an idle
+// API service has looked. That index must not say that an object is missing.
+func restThenSilentDisks(t *testing.T, given *suite.Store) {
+	s := start(t, given)
+	s.rest()
+	s.elastic(http.MethodPut, "/_doc/counter", `{"counter":0}`)
+	time.Sleep(noticeTime)
+
+	for _, p := range s.Cluster.Data {
+		p.Kill()
+	}
+	time.Sleep(silentTime)
+	requireUnavailable(t, "", s.Send(t, http.MethodGet, suite.ObjectURL(s.API[0], "other"), nil))
+}
+
 // setFormat changes the format in the mapping of the index, and returns the previous one.
 func (s *store) setFormat(format any) (previous any) {
 	var indices map[string]struct {

@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"gostore/tests/s3"
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
 )
@@ -45,6 +48,28 @@ func restThenJournal(t *testing.T, given *suite.Store) {
 	s.Put(t, "last", suite.NewBody(100))
 	s.Cluster.API[0].Kill()
 	s.within(journalTime, "the journal of a killed API service", hasMoved)
+}
+
+// restThenHungUploads checks that the journal does not wait for an index that only the quotas need.
+func restThenHungUploads(t *testing.T, given *suite.Store) {
+	proxy, setFault := given.Gates.HTTP(t, given.Servers.URLs().Elasticsearch)
+	s := withPhoto(t, given.Maintained(t, "ES_SERVER="+proxy))
+	s3.SetQuota(t, s.Store, s3.NewBucket(t, s.Store).Name, 1000)
+	s.rest()
+
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if strings.Contains(r.URL.Path, "-uploads/") {
+			<-r.Context().Done()
+		}
+		return 0, ""
+	})
+	defer setFault(nil)
+
+	for range 5 {
+		hasMoved := s.watchJournal()
+		s.Put(t, suite.NewName(), suite.NewBody(100))
+		s.within(journalTime, "the journal", hasMoved)
+	}
 }
 
 // watchJournal returns a check that succeeds once the disks point to a newer segment than now.
@@ -149,6 +174,32 @@ func restThenLostDisk(t *testing.T, given *suite.Store) {
 		}
 		return nil
 	})
+}
+
+// restThenLostPartition breaks a directory, and lets a client use its disk. The heartbeats show nothing,
+// and no GET finds damage. Maintenance must still count again, and also when the directory is back.
+func restThenLostPartition(t *testing.T, given *suite.Store) {
+	s := start(t, given)
+	disk := s.Cluster.Data[0]
+	isCounted := func(want int) func() error {
+		return func() error {
+			dataServices, _ := s.MaintenanceDocument(t, "report")["dataServices"].(map[string]any)
+			entry, _ := dataServices[disk.Address].(map[string]any)
+			if partitions, _ := entry["unreadable"].([]any); len(partitions) != want {
+				return fmt.Errorf("want %d unreadable partitions: %v", want, entry)
+			}
+			return nil
+		}
+	}
+
+	s.rest()
+	end := s.breakDirectory(filepath.Dir(s.ShardFile(disk.Root, s.body, 0)))
+	s.Send(t, http.MethodGet, "http://"+disk.Address+"/locate/"+strings.Repeat("0", 64), nil)
+	s.within(downTime, "the loss of a partition", isCounted(1))
+
+	time.Sleep(silentTime)
+	end()
+	s.within(downTime, "the return of a partition", isCounted(0))
 }
 
 // restThenHungDisk freezes an idle disk. Its heartbeats must stop once a client uses it. Without a client,
