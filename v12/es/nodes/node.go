@@ -23,6 +23,7 @@ type node struct {
 	// Transport.mu guards these.
 	last   result
 	failed time.Time // when a request to it has failed; zero after the next check
+	isSlow bool      // its last check, or the one that is running
 }
 
 func parseList(list string) ([]*node, error) {

@@ -267,3 +267,22 @@ func TestFailedNodeDelaysNoRequest(t *testing.T) {
 		require.Zero(t, time.Since(began))
 	})
 }
+
+// TestSlowNodeDelaysOnlyOneRequest fails if a client that pauses between its requests waits each time
+// for a node that they do not even go to.
+func TestSlowNodeDelaysOnlyOneRequest(t *testing.T) {
+	for _, delay := range []time.Duration{700 * time.Millisecond, 1200 * time.Millisecond, time.Hour} {
+		simulate(t, "a,b", func(t *testing.T, n *network) {
+			n.requireUses("a")
+			n.set("b", fault{delay: delay}, time.Minute)
+			n.requireUses("a")
+
+			for range 10 {
+				time.Sleep(checkInterval)
+				began := time.Now()
+				n.requireUses("a")
+				require.Zero(t, time.Since(began), "b takes %v", delay)
+			}
+		})
+	}
+}

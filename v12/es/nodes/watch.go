@@ -58,9 +58,14 @@ func (t *Transport) checkOld(ctx context.Context) {
 	}
 
 	deadline := resumed.Add(checkInterval)
-	for time.Now().Before(deadline) && ctx.Err() == nil {
+	for ctx.Err() == nil {
 		checked := t.checked.Next()
-		if !t.trustsCheckBefore(resumed.Add(-checkInterval)) {
+		awaited := t.awaitedNodes(resumed.Add(-checkInterval))
+		if len(awaited) == 0 {
+			return
+		}
+		if !time.Now().Before(deadline) {
+			t.markSlow(awaited)
 			return
 		}
 		fresh.Wait(ctx, checked, time.Until(deadline))
@@ -88,19 +93,29 @@ func (t *Transport) noteRequest() (resumed time.Time) {
 	return t.resumed
 }
 
-// trustsCheckBefore reports whether some node that is not known to fail has had no check since a
-// time. No request waits for a node that has failed: it may be down for days.
-func (t *Transport) trustsCheckBefore(since time.Time) bool {
+// awaitedNodes returns the nodes that have had no check since a time. It leaves out those that have
+// failed or are slow: that may last for days, and no request should wait for them.
+func (t *Transport) awaitedNodes(since time.Time) []*node {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
+	var awaited []*node
 	for _, n := range t.nodes {
 		hasFailed := n.last.err != nil || !n.failed.IsZero()
-		if !hasFailed && n.last.began.Before(since) {
-			return true
+		if !hasFailed && !n.isSlow && n.last.began.Before(since) {
+			awaited = append(awaited, n)
 		}
 	}
-	return false
+	return awaited
+}
+
+func (t *Transport) markSlow(nodes []*node) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	for _, n := range nodes {
+		n.isSlow = true
+	}
 }
 
 // watch checks a node whenever a request asks for that, until ctx is done.
@@ -136,6 +151,7 @@ func (t *Transport) record(n *node, latest result) (previous result) {
 	previous = n.last
 	n.last = latest
 	n.failed = time.Time{}
+	n.isSlow = time.Since(latest.began) > checkInterval/2
 
 	t.checked.Notify()
 	return previous
