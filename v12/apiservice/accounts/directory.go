@@ -53,7 +53,7 @@ func NewDirectory(cfg Config, load func(context.Context) ([]Account, error), log
 // for every key except the root key and "".
 func (d *Directory) Find(key string) (Account, error) {
 	if d.needsCopy(key) {
-		_ = d.check.Await(context.Background(), reloadAge) // after an error, the copy may still be usable
+		d.check.Refresh(context.Background(), reloadAge)
 	}
 	return d.lookUp(key)
 }
@@ -149,7 +149,7 @@ func (d *Directory) Ready(ctx context.Context) error {
 		age = 0
 	}
 
-	_ = d.check.Await(ctx, age) // as in Find
+	_ = d.check.Await(ctx, age) // after an error, the copy may still be usable
 	_, err := d.usableCopy()
 	return err
 }

@@ -25,7 +25,10 @@ const maxAge = time.Second
 // takes minutes to raise it that far, unless it adopts a recovered index.
 const maxLag = 100
 
-var errUnconfirmed = httpd.Unavailable("too few data services are alive to confirm that the metadata is up to date")
+var (
+	errUnconfirmed = httpd.Unavailable("too few data services are alive to confirm that the metadata is up to date")
+	errNoCounter   = errors.New("cannot read the counter")
+)
 
 // index is what a gate needs of an es.Client.
 type index interface {
@@ -73,19 +76,30 @@ func newGate(index index, loadCounter func(context.Context) (es.Counter, error),
 // Admit returns nil if the gate is open after a recent check. It never refuses because of a check
 // that had ended before the call, so a refusal ends with its cause.
 func (g *Gate) Admit(ctx context.Context) error {
+	// The counter needs all copies of all shards, and clients do not. Its check is being repeated.
+	lastErr := g.check.Last()
+	if g.isOpen.Load() && errors.Is(lastErr, errNoCounter) {
+		return nil
+	}
+
 	age := maxAge
-	if !g.isOpen.Load() || errors.Is(g.check.Last(), es.ErrUnreachable) {
+	if !g.isOpen.Load() || isUnreachable(lastErr) {
 		age = 0
 	}
 
 	err := g.check.Await(ctx, age)
 
 	// The request would only wait for the same Elasticsearch again, or find it back and unchecked.
-	isUnchecked := errors.Is(err, es.ErrUnreachable) || ctx.Err() != nil
+	isUnchecked := isUnreachable(err) || ctx.Err() != nil
 	if g.isOpen.Load() && !isUnchecked {
 		return nil
 	}
 	return err
+}
+
+// isUnreachable reports whether a check has got no response at all from Elasticsearch.
+func isUnreachable(err error) bool {
+	return errors.Is(err, es.ErrUnreachable) && !errors.Is(err, errNoCounter)
 }
 
 // openOrClose opens the gate once data services have confirmed the index, and closes it if the
@@ -143,7 +157,7 @@ func (g *Gate) checkCounter(ctx context.Context) error {
 	lastHeard := es.ConfirmedCounter(g.dataServices.LastCounters())
 	counter, err := g.loadCounter(ctx)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %w", errNoCounter, err)
 	}
 
 	if err := counter.Check(onDisks); err != nil {

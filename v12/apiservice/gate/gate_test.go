@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/fresh"
 	"gostore/common/httpd"
 )
 
@@ -224,4 +225,28 @@ func TestFirstRequestAfterSilence(t *testing.T) {
 			require.NoError(t, g.Admit(t.Context()), "the refusal outlasts its cause")
 		})
 	}
+}
+
+// TestHungCounterDelaysOnlyOneRequest fails if clients suffer because only the counter cannot be read.
+// That read asks each copy of each shard, which no client needs.
+func TestHungCounterDelaysOnlyOneRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := gateWith(&facts{})
+		require.NoError(t, g.openOrClose(t.Context()))
+
+		g.loadCounter = func(ctx context.Context) (es.Counter, error) {
+			fresh.Wait(ctx, nil, 5*time.Second)
+			return es.Counter{}, es.ErrUnreachable
+		}
+		go g.Run(t.Context())
+		require.NoError(t, g.Admit(t.Context()))
+
+		for range 10 {
+			began := time.Now()
+			require.NoError(t, g.Admit(t.Context()))
+			require.Zero(t, time.Since(began))
+			time.Sleep(time.Second)
+		}
+		require.ErrorIs(t, g.Problem(), es.ErrUnreachable)
+	})
 }
