@@ -2,6 +2,7 @@ package rest
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 
 	"gostore/tests/s3"
 	"gostore/tests/suite"
+	"gostore/tools/cluster"
 )
 
 // restThenAccess takes permissions away from an idle API service. Its first request must not use the
@@ -215,4 +217,25 @@ func restThenWrongClock(t *testing.T, given *suite.Store) {
 	setClocks(suite.Shards, suite.Year)
 	time.Sleep(compareTime)
 	require.NoError(t, s.checkAdmin(1, "the clock of (this )?API service", "status"))
+}
+
+// restThenClockJump checks that an idle API service compares the clocks when its own jumps. A minute
+// later, the majority that contradicts it may be gone.
+func restThenClockJump(t *testing.T, given *suite.Store) {
+	machine := suite.NewMachineClock(t)
+	s := withPhoto(t, given.WithMachineClocks(t, func(*cluster.Config) {}))
+
+	api := s.Cluster.API[0]
+	require.NoError(t, api.Stop())
+	api.Env = append(api.Env, machine.Setting)
+	require.NoError(t, api.Start())
+
+	s.rest()
+	machine.Set(t, suite.Year)
+	s.within(noticeTime, "the comparison after a jump", func() error {
+		if !strings.Contains(api.LogTail(), "contradict the clock of this machine") {
+			return errors.New("the API service has logged nothing")
+		}
+		return nil
+	})
 }

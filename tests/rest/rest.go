@@ -51,6 +51,7 @@ func Tests() []suite.Test {
 		{Name: "RestThenSilentDisks", Run: restThenSilentDisks, Needs: needs},
 		{Name: "RestThenCutOffNode", Run: restThenCutOffNode, Needs: needs},
 		{Name: "RestThenWrongClock", Run: restThenWrongClock, Needs: needs},
+		{Name: "RestThenClockJump", Run: restThenClockJump, Needs: suite.OwnStore},
 		{Name: "RestThenJournal", Run: restThenJournal, Needs: needs},
 		{Name: "RestThenHungUploads", Run: restThenHungUploads, Needs: needs},
 		{Name: "RestThenPause", Run: restThenPause, Needs: needs},

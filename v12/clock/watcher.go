@@ -141,8 +141,10 @@ func (w *Watcher) Ready() error {
 	return Refusal(w.current(fresh.RestInterval).ownOffset)
 }
 
-// Problem is like Check, but never waits.
+// Problem is like Check, but never waits. It calls NoticeJump, so that an idle API service compares
+// the clocks at its next heartbeat.
 func (w *Watcher) Problem() error {
+	w.NoticeJump()
 	return Refusal(w.KnownOffset())
 }
 
