@@ -144,7 +144,7 @@ type Claim struct {
 func (c *Claim) reserve(size int64) {
 	c.left += size
 	c.account.claimed += size
-	c.ledger.check.Within(MaxAge) // reload goes on from there
+	c.ledger.check.Within(MaxAge) // starts the polls; reload repeats them until a count includes this write
 }
 
 // Complete notes that the write has succeeded with this size, including its pieces.
