@@ -104,6 +104,9 @@ func (s *store) requireMaintenance(programs string) {
 		require.NoError(s.t, suite.Flip(files[2*i], 100))
 		require.NoError(s.t, os.Remove(files[2*i+1]))
 
+		// A scan skips a blob until searches find its version, which takes up to a second.
+		suite.RequireStatus(s.t, http.StatusOK, s.Send(s.t, http.MethodPost, s.IndexURL()+"/_refresh", nil))
+
 		s.awaitAdmin(programs, "scan")
 		suite.Eventually(s.t, timeout, func() error { return s.CheckShards(s.t.Context(), body, contents) })
 	}
