@@ -71,6 +71,26 @@ func (r *pieceReader) Read(p []byte) (int, error) {
 	}
 }
 
+// WriteTo is like Read, but lets each piece write its stripes to w. Without it, io.Copy would move
+// them in steps of 32 KiB.
+func (r *pieceReader) WriteTo(w io.Writer) (int64, error) {
+	var written int64
+	for {
+		n, err := io.Copy(w, r.current)
+		written += n
+		if err != nil {
+			return written, err
+		}
+
+		if r.next == r.to {
+			return written, nil
+		}
+		if err := r.openNext(); err != nil {
+			return written, err
+		}
+	}
+}
+
 // openNext opens the piece that contains byte r.next, and makes it the current one.
 func (r *pieceReader) openNext() error {
 	if len(r.pieces) == 0 {

@@ -219,11 +219,21 @@ type repairingReader struct {
 // data services are probably down.
 func (r *repairingReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
+	return n, explainReadError(err)
+}
+
+// WriteTo returns the same errors as Read.
+func (r *repairingReader) WriteTo(w io.Writer) (int64, error) {
+	n, err := r.Reader.WriteTo(w)
+	return n, explainReadError(err)
+}
+
+func explainReadError(err error) error {
 	if errors.Is(err, rs.ErrTooFewShards) || errors.Is(err, hash.ErrMismatch) {
 		unavailable := httpd.Unavailable("too few shards of this object can be read: try again")
-		return n, fmt.Errorf("%w: %w", unavailable, err)
+		return fmt.Errorf("%w: %w", unavailable, err)
 	}
-	return n, err
+	return err
 }
 
 // Close queues the blob for repair if it needs one, and closes its shards. It never fails.

@@ -132,6 +132,42 @@ func TestPieces(t *testing.T) {
 	})
 }
 
+// TestPiecesAreWrittenInStripes fails if io.Copy moves an object in pieces through its own buffer.
+func TestPiecesAreWrittenInStripes(t *testing.T) {
+	c, _ := newBlobs(t)
+	content := make([]byte, 2*rs.StripeSize)
+	piece := es.Blob{Hash: hash.Of(content), Size: int64(len(content))}
+	_, err := c.Put(t.Context(), content)
+	require.NoError(t, err)
+	lost := es.Blob{Hash: hash.Of([]byte("??")), Size: 2}
+
+	copyRange := func(from, to int64) (writeSizes, error) {
+		r := &pieceReader{ctx: t.Context(), blobs: c, next: from, to: to}
+		r.list = func() ([]es.Blob, error) { return []es.Blob{piece, piece, lost}, nil }
+		require.NoError(t, r.openNext())
+		defer r.Close() // never fails
+
+		var sizes writeSizes
+		_, err := io.Copy(&sizes, r)
+		return sizes, err
+	}
+
+	sizes, err := copyRange(1, 2*piece.Size-2)
+	require.NoError(t, err)
+	require.Equal(t, writeSizes{rs.StripeSize - 1, rs.StripeSize, rs.StripeSize, rs.StripeSize - 2}, sizes)
+
+	_, err = copyRange(piece.Size, 2*piece.Size+lost.Size)
+	require.True(t, httpd.IsUnavailable(err), "the error for a lost piece is %v instead of a 503", err)
+}
+
+// writeSizes records the length of each write.
+type writeSizes []int
+
+func (s *writeSizes) Write(p []byte) (int, error) {
+	*s = append(*s, len(p))
+	return len(p), nil
+}
+
 // openPiece is a piece that a reader has open.
 type openPiece struct {
 	io.Reader
