@@ -286,6 +286,8 @@ func TestInvalidOptions(t *testing.T) {
 		{"-jobs", "photos", "minio"},
 		{"-jobs", "all", "-list", "5000", "minio"},
 		{"-jobs", "all", "-content", "text", "minio"},
+		{"-ranges", "-jobs", "all", "s3:v12"},
+		{"-ranges", "-maintenance", "s3:v12"},
 	} {
 		o, err := parse(args)
 		require.Error(t, err, "%v gives %v", args, o)

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gostore/common/hash"
 	"gostore/tools/stack"
 )
 
@@ -69,17 +70,28 @@ func (s shape) writeDocuments(w io.Writer, i int) {
 		writeSmall(w, name, i, nullID)
 
 	case i%piecesPerObject == 0: // the other pieces have no document of their own
-		var blobs []string
+		var blobs []hash.Hash
 		for piece := range piecesPerObject {
-			blobs = append(blobs, fmt.Sprintf(`"%s:%d"`, content(i+piece).Hex(), pieceSize))
+			blobs = append(blobs, content(i+piece))
 		}
-		fields := versionFields(name, i, piecesPerObject*pieceSize, nullID)
-		fields += fmt.Sprintf(`,"pieces":%d`, piecesPerObject)
-		summary := base64.StdEncoding.EncodeToString([]byte("{" + fields + "}"))
-
-		printTo(w, createLine, name, 1)
-		printTo(w, `{%s,"blobs":[%s],"summary":%q}`+"\n", fields, strings.Join(blobs, ","), summary)
+		writePieces(w, name, i, blobs)
 	}
+}
+
+// writePieces writes the lines of a bulk request for the first version of a name, with a piece for
+// each blob. The version's own hash and time follow from i.
+func writePieces(w io.Writer, name string, i int, blobs []hash.Hash) {
+	var entries []string
+	for _, blob := range blobs {
+		entries = append(entries, fmt.Sprintf(`"%s:%d"`, blob.Hex(), pieceSize))
+	}
+
+	fields := versionFields(name, i, int64(len(blobs))*pieceSize, nullID)
+	fields += fmt.Sprintf(`,"pieces":%d`, len(blobs))
+	summary := base64.StdEncoding.EncodeToString([]byte("{" + fields + "}"))
+
+	printTo(w, createLine, name, 1)
+	printTo(w, `{%s,"blobs":[%s],"summary":%q}`+"\n", fields, strings.Join(entries, ","), summary)
 }
 
 // writeSmall writes the lines of a bulk request for the first version of a name, with the i-th blob.

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"time"
 )
 
 // measureJobs lets real programs move files to and from the targets, which take turns. The first
@@ -230,20 +229,13 @@ func (t turn) run(ctx context.Context) (timing, error) {
 
 // measure times a program from its start to its exit.
 func (t turn) measure(cmd *exec.Cmd) (timing, error) {
-	storeBefore := cpuSeconds(t.target.processes)
-	serversBefore := cpuSeconds(t.target.servers)
-	begin := time.Now()
-
+	watch := startStopwatch(t.target)
 	output, err := cmd.CombinedOutput()
 	if err != nil {
 		return timing{}, fmt.Errorf("%s: %w: %s", cmd, err, output)
 	}
 
-	took := timing{
-		Seconds:    time.Since(begin).Seconds(),
-		CPU:        cpuSeconds(t.target.processes) - storeBefore,
-		ServersCPU: cpuSeconds(t.target.servers) - serversBefore,
-		ClientCPU:  (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(),
-	}
+	took := watch.stop()
+	took.ClientCPU = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 	return took, checkOutput(t.direction, string(output))
 }

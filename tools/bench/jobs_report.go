@@ -7,20 +7,12 @@ import (
 	"slices"
 )
 
-// timing is the result of one turn, in seconds.
-type timing struct {
-	Seconds    float64 `json:"seconds"`
-	CPU        float64 `json:"cpuSeconds"`        // of all visible processes of the store
-	ServersCPU float64 `json:"serversCpuSeconds"` // the share of RabbitMQ and Elasticsearch in CPU
-	ClientCPU  float64 `json:"clientCpuSeconds"`
-}
-
 // jobResult has the rounds of one job, without the warm-up.
 type jobResult struct {
-	Job    string     `json:"job"`
-	Files  int64      `json:"files"`
-	Size   int64      `json:"size"`   // of each file, in bytes
-	Rounds [][]timing `json:"rounds"` // each has a timing for each target
+	Job    string       `json:"job"`
+	Files  int64        `json:"files"`
+	Size   int64        `json:"size"` // of each file, in bytes
+	Rounds roundTimings `json:"rounds"`
 
 	direction direction
 }
@@ -35,10 +27,10 @@ func (r *report) writeJobs(w io.Writer, targets []*target) {
 	}
 
 	last := targets[len(targets)-1]
-	printTo(w, "\n**Jobs**, in turns; medians of the rounds\n\n")
+	printTo(w, "\n**Jobs**, in turns; medians of the rounds; CPU time without Java's compiler\n\n")
 	var jobs table
 	jobs.add("job", "files", "store", "seconds", "MB/s", "× "+last.name, "rounds",
-		"store CPU s", "of it ES+MQ", "client CPU s")
+		"store CPU s", "CPU × "+last.name, "of it ES+MQ", "client CPU s")
 	for _, result := range r.Jobs {
 		for at, t := range targets {
 			jobs.add(result.row(at, t)...)
@@ -49,7 +41,7 @@ func (r *report) writeJobs(w io.Writer, targets []*target) {
 
 // row returns the figures of t, which is target number at.
 func (r *jobResult) row(at int, t *target) []string {
-	typical := r.medians(at)
+	typical := r.Rounds.medians(at)
 	files := fmt.Sprintf("%d × %s", r.Files, sizeText(r.Size))
 
 	throughput := "–"
@@ -57,42 +49,10 @@ func (r *jobResult) row(at int, t *target) []string {
 		throughput = number(float64(r.Files*r.Size) / 1e6 / typical.Seconds)
 	}
 
-	ratio, extremes := r.ratio(at)
+	ratio, extremes := r.Rounds.speedRatio(at)
 	return []string{
 		r.Job, files, t.name, number(typical.Seconds), throughput, ratio, extremes,
-		cpuText(typical.CPU, t.processes), cpuText(typical.ServersCPU, t.servers), number(typical.ClientCPU),
+		cpuText(typical.CPU, t.processes), r.Rounds.cpuRatio(at, t.processes),
+		cpuText(typical.ServersCPU, t.servers), number(typical.ClientCPU),
 	}
-}
-
-func (r *jobResult) medians(at int) timing {
-	var seconds, store, servers, client []float64
-	for _, round := range r.Rounds {
-		seconds = append(seconds, round[at].Seconds)
-		store = append(store, round[at].CPU)
-		servers = append(servers, round[at].ServersCPU)
-		client = append(client, round[at].ClientCPU)
-	}
-	return timing{Seconds: median(seconds), CPU: median(store), ServersCPU: median(servers), ClientCPU: median(client)}
-}
-
-// ratio divides a target's speed by that of the last target, round by round.
-func (r *jobResult) ratio(at int) (typical, extremes string) {
-	last := len(r.Rounds[0]) - 1
-	if at == last {
-		return "", ""
-	}
-
-	var ratios []float64
-	for _, round := range r.Rounds {
-		ratios = append(ratios, round[last].Seconds/round[at].Seconds)
-	}
-	return number(median(ratios)), number(slices.Min(ratios)) + "–" + number(slices.Max(ratios))
-}
-
-// cpuText returns a dash if no process is visible: zero would look like a measurement.
-func cpuText(seconds float64, visible []process) string {
-	if len(visible) == 0 {
-		return "–"
-	}
-	return number(seconds)
 }

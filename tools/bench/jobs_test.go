@@ -99,18 +99,29 @@ func TestFilesAreNew(t *testing.T) {
 	require.Len(t, seen, 4)
 }
 
-// TestJobRow checks that a ratio is one of speeds, and compares turns of the same round.
+// TestJobRow checks the ratios of speed and of CPU time, which compare turns of the same round.
 func TestJobRow(t *testing.T) {
 	result := jobResult{Job: "photos-up", Files: 10, Size: photoSize, Rounds: [][]timing{
-		{{Seconds: 1, CPU: 7, ClientCPU: 1}, {Seconds: 4}},
-		{{Seconds: 2, CPU: 5, ClientCPU: 1}, {Seconds: 1}},
-		{{Seconds: 4, CPU: 6, ClientCPU: 1}, {Seconds: 3}},
+		{{Seconds: 1, CPU: 7, ClientCPU: 1}, {Seconds: 4, CPU: 14}},
+		{{Seconds: 2, CPU: 5, ClientCPU: 1}, {Seconds: 1, CPU: 20}},
+		{{Seconds: 4, CPU: 6, ClientCPU: 1}, {Seconds: 3, CPU: 3}},
 	}}
 
 	row := result.row(0, &target{name: "v12", processes: []process{{}}})
 
-	want := []string{"photos-up", "10 × 3MiB", "v12", "2.00", "15.7", "0.75", "0.50–4.00", "6.00", "–", "1.00"}
+	want := []string{
+		"photos-up", "10 × 3MiB", "v12", "2.00", "15.7", "0.75", "0.50–4.00", "6.00", "0.50", "–", "1.00",
+	}
 	require.Equal(t, want, row)
+}
+
+// TestNoCPURatioWithoutProcesses fails if a store whose processes are not visible looks free.
+func TestNoCPURatioWithoutProcesses(t *testing.T) {
+	firstHidden := roundTimings{{{CPU: 0}, {CPU: 1}}}
+	require.Equal(t, "–", firstHidden.cpuRatio(0, nil))
+
+	lastHidden := roundTimings{{{CPU: 1}, {CPU: 0}}}
+	require.Equal(t, "–", lastHidden.cpuRatio(0, []process{{}}))
 }
 
 // TestVersionsOfFailedJobAreRemoved closes a client whose job has not come to its purge. If it fails, a run

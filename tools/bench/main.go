@@ -5,6 +5,7 @@
 //	go run ./tools/bench -minio PATH -compare v5 minio
 //	go run ./tools/bench -compare s3:v10 v10      a chapter's S3 API, and its own
 //	go run ./tools/bench -jobs all s3:v12 minio   rclone, restic and the AWS CLI, in turns
+//	go run ./tools/bench -ranges s3:v12 s3:../before/v12   random ranges in 128 MiB and in 100 GiB, in turns
 //	go run ./tools/bench -seaweedfs PATH -compare v5 seaweedfs
 //	go run ./tools/bench -compare "SCAN_INTERVAL=1s v8" v8   settings of services, as in a shell
 //	go run ./tools/bench -grow 1000,100000 -plot growth.svg v9   with 1,000 and with 100,000 objects stored in advance
@@ -71,6 +72,7 @@ type options struct {
 	loads    []load
 	cells    []cell
 	jobs     []string
+	ranges   bool
 	rounds   int
 	services int   // data services of a chapter
 	grow     []int // number of objects stored in advance
@@ -101,7 +103,10 @@ type options struct {
 	window time.Duration
 }
 
-const defaultCells = "4KiBx1,4KiBx16,1KiBx64,1MiBx1,1MiBx8,64MiBx1,64MiBx4"
+const (
+	defaultCells  = "4KiBx1,4KiBx16,1KiBx64,1MiBx1,1MiBx8,64MiBx1,64MiBx4"
+	defaultVolume = 256 * mib
+)
 
 func parse(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
@@ -112,7 +117,7 @@ func parse(args []string) (o options, err error) {
 		flags.PrintDefaults()
 	}
 	setLoads, setCells := listOf(&o.loads, parseLoad), listOf(&o.cells, parseCell)
-	o.args, o.loads, o.volume = args, allLoads(), 256*mib
+	o.args, o.loads, o.volume = args, allLoads(), defaultVolume
 	if err := setCells(defaultCells); err != nil {
 		return o, err
 	}
@@ -124,6 +129,8 @@ func parse(args []string) (o options, err error) {
 			o.jobs, err = parseJobs(s)
 			return err
 		})
+	flags.BoolVar(&o.ranges, "ranges", false,
+		"read random ranges of large objects instead; -volume scales the time and the stored pieces")
 	flags.IntVar(&o.rounds, "rounds", 5, "measured rounds; a warm-up round precedes them")
 	flags.Func("volume", "approximate `size` of all objects of a cell or a job in one round (default 256MiB)",
 		func(s string) (err error) {
@@ -182,6 +189,12 @@ func (o options) check() error {
 		return errors.New("-jobs takes no other measurement")
 	case len(o.jobs) > 0 && (o.text || o.unsigned):
 		return errors.New("-jobs takes no -content or -unsigned")
+	case o.ranges && (o.idle || len(o.jobs)+len(o.grow)+o.list+o.withMaintenance() > 0):
+		return errors.New("-ranges takes no other measurement")
+	case o.ranges && (o.text || o.maintain):
+		return errors.New("-ranges takes no -content or -maintenance")
+	case o.ranges && !allOverS3(o.targets):
+		return errors.New("-ranges takes only chapters over S3, as in s3:v12, because it writes into their index")
 	case o.idle && len(o.jobs)+len(o.grow)+o.list+o.withMaintenance() > 0:
 		return errors.New("-idle takes no other measurement")
 	case o.idle && (o.compare || o.profile != "" || o.json != ""):
@@ -222,6 +235,17 @@ func (o options) check() error {
 	return nil
 }
 
+// allOverS3 reports whether each target is a chapter with "s3:" before its directory.
+func allOverS3(targets []string) bool {
+	for _, name := range targets {
+		_, chapter := settingsOf(name)
+		if !strings.HasPrefix(chapter, "s3:") {
+			return false
+		}
+	}
+	return true
+}
+
 // withMaintenance returns how many of the measurements that need a maintenance program are asked for.
 func (o options) withMaintenance() (n int) {
 	for _, size := range []int{o.restore, len(o.pass), o.shards, o.dead, o.recover, len(o.scale)} {
@@ -246,6 +270,8 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 	switch {
 	case len(o.jobs) > 0:
 		err = r.measureJobs(ctx, o, dir, w)
+	case o.ranges:
+		err = r.measureRanges(ctx, o, dir, w)
 	case len(o.grow) > 0:
 		err = r.grow(ctx, o, dir, w)
 	case o.list > 0:

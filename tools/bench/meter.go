@@ -55,9 +55,18 @@ func newMeter(t *target) (*meter, error) {
 func (m *meter) read() reading {
 	return reading{
 		wall:     time.Since(m.began).Seconds(),
-		server:   cpuSeconds(m.server) - compilerSeconds(m.server[0].pid()),
+		server:   cpuWithoutCompiler(m.server),
 		services: cpuSeconds(m.services),
 	}
+}
+
+// cpuWithoutCompiler returns the CPU time of running processes, minus that of Java's compiler.
+func cpuWithoutCompiler(processes []process) float64 {
+	seconds := cpuSeconds(processes)
+	for _, p := range processes {
+		seconds -= compilerSeconds(p.pid())
+	}
+	return seconds
 }
 
 // compilerSeconds returns the CPU time that a Java process on Linux has spent on compiling itself.

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/shirou/gopsutil/v4/cpu"
 )
 
 const mib = 1 << 20
@@ -25,6 +27,7 @@ type report struct {
 
 	Programs map[string]string `json:"programs,omitempty"` // versions of those that ran the jobs
 	Jobs     []*jobResult      `json:"jobs,omitempty"`
+	Ranges   []*rangeResult    `json:"ranges,omitempty"`
 }
 
 // measured has the results of one target.
@@ -47,9 +50,19 @@ type limit struct {
 func newReport(args []string) *report {
 	return &report{
 		Command: "go run ./tools/bench " + strings.Join(args, " "),
-		Machine: fmt.Sprintf("%d processors, %s/%s, %s", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version()),
+		Machine: describeMachine(),
 		Time:    time.Now().UTC().Truncate(time.Second),
 	}
+}
+
+func describeMachine() string {
+	processors := fmt.Sprintf("%d processors", runtime.NumCPU())
+
+	infos, _ := cpu.Info() // without them, the report has no name
+	if len(infos) > 0 && infos[0].ModelName != "" {
+		processors += " (" + infos[0].ModelName + ")"
+	}
+	return fmt.Sprintf("%s, %s/%s, %s", processors, runtime.GOOS, runtime.GOARCH, runtime.Version())
 }
 
 func (r *report) save(file string) error {
