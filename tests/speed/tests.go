@@ -1,6 +1,6 @@
 // Package speed tests the shortcuts of chapter 9 and later ones: the fast path for objects of up to 1 MiB, tiny objects
-// with fewer than six shards, and the system calls for large ones. It counts requests and never measures time. A
-// chapter runs these tests with the suite.
+// with fewer than six shards, and the system calls for large ones. It counts requests, and measures only simulated
+// time. A chapter runs these tests with the suite.
 package speed
 
 import "gostore/tests/suite"
@@ -9,7 +9,7 @@ import "gostore/tests/suite"
 func Tests() []suite.Test {
 	const simulated = suite.OwnStore | suite.Simulated
 
-	return suite.Since(9, []suite.Test{
+	shortcuts := suite.Since(9, []suite.Test{
 		{Name: "SmallObjectTakesOneRequestAShard", Run: smallObjectTakesOneRequestAShard, Needs: simulated},
 		{Name: "SmallObjectOfOtherEncoding", Run: smallObjectOfOtherEncoding},
 		{Name: "SmallObjectForged", Run: smallObjectForged},
@@ -21,4 +21,5 @@ func Tests() []suite.Test {
 		{Name: "WrongSizeRemovesNothing", Run: wrongSizeRemovesNothing, Needs: simulated},
 		{Name: "FilesGoThroughTheKernel", Run: filesGoThroughTheKernel, Needs: suite.Exclusive},
 	})
+	return append(shortcuts, suite.Since(12, guessTests())...)
 }

@@ -217,7 +217,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer, reporter)
 	quotas := quota.NewLedger(esClient, log)
-	objectService := objects.New(blobs, esClient, leaseClient, quotas)
+	objectService := objects.New(blobs, esClient, leaseClient, quotas, budget.CacheSize(memoryLimit))
 	objectService.TimeReached = clocks.AtLeast
 	uploadService := uploads.New(blobs, esClient, leaseClient, uploads.Config{
 		MaxIdle:  cfg.uploadAge,

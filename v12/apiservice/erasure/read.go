@@ -59,6 +59,11 @@ type Reader struct {
 	damaged   atomic.Bool // a shard needs repair
 	hasFailed bool        // see Failed
 
+	// See Guess.
+	isGuessing  bool
+	guessFailed atomic.Bool
+	tables      *Tables
+
 	stripe     *rs.Stripe
 	nextStripe int64        // number of the stripe to load next
 	unread     []byte       // what is left of the current stripe
@@ -228,6 +233,15 @@ func (r *Reader) NextStripe() (*rs.Stripe, error) {
 // loadStripe reads the next stripe into r.unread. It searches for more shards if there are too few.
 // If the search fails, the error still wraps rs.ErrTooFewShards.
 func (r *Reader) loadStripe() error {
+	if r.isGuessing {
+		if r.loadByGuess() {
+			return nil
+		}
+		if err := r.stopGuessing(); err != nil {
+			return err
+		}
+	}
+
 	err := r.loadFromLocated()
 	for r.Search != nil && errors.Is(err, rs.ErrTooFewShards) {
 		locations, searchErr := r.Search(r.ctx, r.failed)
@@ -259,7 +273,7 @@ func (r *Reader) loadFromLocated() error {
 	}
 	if err := r.client.coder.ReconstructData(r.stripe); err != nil {
 		if errors.Is(err, rs.ErrUndecodable) { // the blocks are intact, but do not belong together
-			r.damaged.Store(true)
+			r.suspectDamage()
 			err = fmt.Errorf("%w: %w", hash.ErrMismatch, err)
 		}
 		return fmt.Errorf("blob %x: %w", r.blob.Hash(), err)
@@ -287,7 +301,7 @@ func (r *Reader) collectBlocks() error {
 	}
 
 	missing := r.blob.NeededShards()
-	for missing > 0 {
+	for missing > 0 && !r.guessFailed.Load() {
 		sources := r.untriedSources(missing)
 		if len(sources) == 0 {
 			break
@@ -315,7 +329,7 @@ func (r *Reader) verifyHash(data []byte) error {
 	}
 
 	if err := hash.Check(r.hasher, r.blob.Hash()); err != nil {
-		r.damaged.Store(true) // only the repair can find out which shard is wrong
+		r.suspectDamage() // only the repair can find out which shard is wrong
 		return fmt.Errorf("blob %x: %w", r.blob.Hash(), hash.ErrMismatch)
 	}
 	return nil
@@ -451,6 +465,10 @@ func (r *Reader) readHeader(src *source) error {
 // handleFailure decides whether the reader goes on using a shard after an error, and whether the
 // shard needs repair.
 func (r *Reader) handleFailure(src *source, err error) {
+	if r.isGuessing {
+		r.handleFailureOfGuess(src, err)
+		return
+	}
 	r.failed[src.shard] = r.locations[src.shard]
 
 	switch {
@@ -475,8 +493,26 @@ func (r *Reader) handleFailure(src *source, err error) {
 	}
 }
 
-// markDamaged notes that the blob needs repair, and logs which shard is damaged and why.
+// suspectDamage notes that the blob needs repair, or that the reader has guessed wrong.
+func (r *Reader) suspectDamage() {
+	if r.isGuessing {
+		r.guessFailed.Store(true)
+		return
+	}
+	r.damaged.Store(true)
+}
+
+// markDamaged is like suspectDamage, if it is known which shard is wrong.
 func (r *Reader) markDamaged(src *source, cause error) {
+	if r.isGuessing {
+		r.guessFailed.Store(true)
+		return
+	}
+	r.reportDamage(src, cause)
+}
+
+// reportDamage notes that the blob needs repair, and logs which shard is damaged and why.
+func (r *Reader) reportDamage(src *source, cause error) {
 	r.damaged.Store(true)
 	r.client.damageLog.report(r.ctx, shardName(r.blob, src.shard), r.locations[src.shard], cause)
 }

@@ -183,6 +183,12 @@ func (b *Blobs) Open(ctx context.Context, blob rs.Blob, from, to int64) (io.Read
 
 	decoder := b.shardClient.OpenRange(ctx, blob, locations, from, to)
 	decoder.Search = search // called again if too few shards can be read
+	return b.startOrRetry(ctx, decoder, blob, from, to)
+}
+
+// startOrRetry is like startReading, but replaces a decoder that has used a shard of other content.
+func (b *Blobs) startOrRetry(ctx context.Context, decoder *erasure.Reader, blob rs.Blob, from, to int64) (
+	io.ReadCloser, error) {
 	reader, err := startReading(decoder, b)
 
 	// A wrong hash means that a shard belongs to other content. If the blob has only one stripe, we

@@ -65,7 +65,7 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metad
 		}
 	}
 
-	body, err := h.OpenRange(r.Context(), version, requested.from, requested.to)
+	body, err := h.openForGet(r.Context(), version, requested.from, requested.to)
 	if err != nil {
 		return err
 	}

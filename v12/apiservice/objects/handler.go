@@ -31,11 +31,13 @@ type Service struct {
 	leaseClient *leases.Client
 	quotas      *quota.Ledger
 	pool        *buffers.Pool // for small objects
+	guesses     *guesses
 }
 
 // New returns a service that stores the bytes of objects in blobs, and their versions in
-// Elasticsearch.
-func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client, quotas *quota.Ledger) *Service {
+// Elasticsearch. What its GETs remember takes at most cacheSize bytes.
+func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client, quotas *quota.Ledger,
+	cacheSize int64) *Service {
 	return &Service{
 		Blobs:       blobs,
 		TimeReached: func() time.Time { return time.Time{} },
@@ -43,6 +45,7 @@ func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client, quotas *
 		leaseClient: leaseClient,
 		quotas:      quotas,
 		pool:        buffers.New(erasure.MaxSmall),
+		guesses:     newGuesses(cacheSize, esClient.Blobs),
 	}
 }
 

@@ -28,9 +28,9 @@ const (
 
 // pieceReader reads a range of an object that is stored as several blobs, its pieces.
 type pieceReader struct {
-	ctx   context.Context
-	blobs *Blobs
-	list  func() ([]es.Blob, error) // returns all pieces of the object
+	ctx  context.Context
+	open func(ctx context.Context, piece rs.Blob, from, to int64) (io.ReadCloser, error)
+	list func() ([]es.Blob, error) // returns all pieces of the object
 
 	current io.ReadCloser // the piece that is being read
 	pieces  []es.Blob     // the next few pieces; the first one contains byte next
@@ -47,7 +47,7 @@ func (h *Service) openPieces(ctx context.Context, version es.Metadata, from, to 
 	list := func() ([]es.Blob, error) {
 		return h.esClient.Blobs(ctx, version)
 	}
-	reader := &pieceReader{ctx: ctx, blobs: h.Blobs, list: list, next: from, to: to}
+	reader := &pieceReader{ctx: ctx, open: h.Open, list: list, next: from, to: to}
 
 	if err := reader.openNext(); err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func (r *pieceReader) openNext() error {
 	// from and to count from the start of the piece.
 	from := r.next - r.offset
 	to := min(r.to-r.offset, piece.Size)
-	reader, err := r.blobs.Open(r.ctx, rs.NewBlob(piece.Size, piece.Hash), from, to)
+	reader, err := r.open(r.ctx, rs.NewBlob(piece.Size, piece.Hash), from, to)
 	if err != nil {
 		return err
 	}

@@ -98,7 +98,7 @@ func TestPieces(t *testing.T) {
 	pieces = append(slices.Repeat(pieces, piecesInMemory), es.Blob{Hash: hash.Of([]byte("??")), Size: 2})
 	const lost = 5 * piecesInMemory // offset of the last piece
 	read := func(from, to int64) (string, error) {
-		r := &pieceReader{ctx: t.Context(), blobs: c, next: from, to: to}
+		r := &pieceReader{ctx: t.Context(), open: c.Open, next: from, to: to}
 		r.list = func() ([]es.Blob, error) { return pieces, nil }
 		if err := r.openNext(); err != nil {
 			return "", err
@@ -150,7 +150,7 @@ func TestPiecesAreWrittenInStripes(t *testing.T) {
 	lost := es.Blob{Hash: hash.Of([]byte("??")), Size: 2}
 
 	copyRange := func(from, to int64) (writeSizes, error) {
-		r := &pieceReader{ctx: t.Context(), blobs: c, next: from, to: to}
+		r := &pieceReader{ctx: t.Context(), open: c.Open, next: from, to: to}
 		r.list = func() ([]es.Blob, error) { return []es.Blob{piece, piece, lost}, nil }
 		require.NoError(t, r.openNext())
 		defer r.Close() // never fails
@@ -203,7 +203,7 @@ func testNextPiece(t *testing.T, c *Blobs, pieces []es.Blob) {
 		{"r.ctx is canceled", canceled, io.EOF, nil, "", 1},
 	} {
 		first, lists := &openPiece{Reader: iotest.ErrReader(test.pieceErr)}, 0
-		r := &pieceReader{ctx: test.ctx, blobs: c, current: first, offset: 3, next: 3, to: 10}
+		r := &pieceReader{ctx: test.ctx, open: c.Open, current: first, offset: 3, next: 3, to: 10}
 		r.list = func() ([]es.Blob, error) {
 			if lists++; test.listErr != nil {
 				return nil, test.listErr

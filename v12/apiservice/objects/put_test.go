@@ -37,7 +37,7 @@ func handlerWithoutServers(t *testing.T) *Service {
 	locator := locate.NewLocator(brokerClient, dataServices, nil, stats.Locates(), log)
 	blobs := NewBlobs(locator, dataServices, nil, nil, nil)
 	leaseClient := leases.New(locator, dataServices.Live, nil, esClient)
-	return New(blobs, esClient, leaseClient, nil)
+	return New(blobs, esClient, leaseClient, nil, 0)
 }
 
 // TestLocateWaitsForElasticsearch checks that a PUT waits for its check of Elasticsearch even if
@@ -87,7 +87,7 @@ func TestShortSmallBody(t *testing.T) {
 	esClient, err := es.New(unreachable, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	defer esClient.Close()
-	h := New(nil, esClient, nil, nil)
+	h := New(nil, esClient, nil, nil, 0)
 
 	version := es.Metadata{Name: "short", Size: 5}
 	_, err = h.Put(t.Context(), version, hash.Of([]byte("hello")), strings.NewReader("hel"), nil)
