@@ -250,4 +250,11 @@ func listOfAnotherVersion(t *testing.T, s *suite.Store) {
 	suite.RequireError(t, http.StatusServiceUnavailable, s.Send(t, http.MethodGet, suite.ObjectURL(s.API[0], name), nil))
 	setVersion(3000, first, first)
 	requireContent(string(first) + string(first))
+
+	setVersion(4000, first, second[:10]) // too short
+	end := http.Header{"Range": {"bytes=150-"}}
+	require.NotEqual(t, http.StatusPartialContent,
+		s.SendWith(t, http.MethodGet, suite.ObjectURL(s.API[0], name), end, nil).Status)
+	setVersion(4000, first, second)
+	requireContent(string(first) + string(second))
 }

@@ -26,18 +26,18 @@ type Tables = cache.Cache[rs.Blob, *rs.Table]
 func (r *Reader) Guess(tables *Tables) {
 	r.isGuessing = true
 	r.tables = tables
-	r.table, _ = tables.Get(r.blob) // nil if it is not there
 
+	r.table, _ = tables.Get(r.blob) // nil if it is not there
 	for shard := range r.sources {
-		src := &r.sources[shard]
-		src.table = r.table
-		if src.slow {
-			src.address = "" // if the others are not enough, the search finds it again
-		}
+		r.sources[shard].table = r.table
 	}
 }
 
-// loadByGuess reads the next stripe into r.unread. If it returns false, nothing has been read.
+// IsGuessing reports whether the reader has not located the shards.
+func (r *Reader) IsGuessing() bool { return r.isGuessing }
+
+// loadByGuess reads the next stripe into r.unread. If it returns false, the caller must stop guessing,
+// and load the stripe again.
 func (r *Reader) loadByGuess() (ok bool) {
 	stripe := r.nextStripe
 	isNewTable := r.table == nil
@@ -49,8 +49,18 @@ func (r *Reader) loadByGuess() (ok bool) {
 		return false
 	}
 
-	if isNewTable {
-		r.tables.Add(r.blob, r.table, tableMemory(r.blob))
+	// Later GETs will not look at the parity shards, so this one must have seen them.
+	if isNewTable && r.hasAllTables() {
+		r.tables.Add(r.blob, r.table, TableMemory(r.blob.Size()))
+	}
+	return true
+}
+
+func (r *Reader) hasAllTables() bool {
+	for shard, src := range r.sources {
+		if src.table == nil && !r.blob.IsPadding(shard) {
+			return false
+		}
 	}
 	return true
 }
@@ -71,42 +81,40 @@ func (r *Reader) stopGuessing() error {
 		r.sources[shard] = source{}
 	}
 
+	// While the broker is down, the search fails, but still finds the shards that are at home.
 	locations, err := r.Search(r.ctx, placement.Locations{}) // no copies to exclude yet
-	if err != nil {
+	if err != nil && locations.NumShards() < r.blob.NeededShards() {
 		return err
 	}
 
 	r.isGuessing = false
 	r.guessFailed.Store(false)
 	r.locations = placement.Locations{}
+	r.failed = placement.Locations{}
 	r.addLocations(locations)
 	return nil
 }
 
-// handleFailureOfGuess is handleFailure for a reader that is guessing. It gives up the shard.
-func (r *Reader) handleFailureOfGuess(src *source, err error) {
-	hasBrokenOff := src.download != nil && httpd.IsUnavailable(err)
-	src.closeDownload()
-	src.address = ""
-
-	switch {
-	case r.ctx.Err() != nil, errors.Is(err, peer.ErrTimedOut):
-	// That says nothing about the guess or the shard. A search would wait for the same data service.
-
-	case hasBrokenOff:
-		// The shard is there, so its data service or its disk has failed.
-		r.reportDamage(src, err)
-
-	default:
+// failGuess ends the guess if the reader is guessing, and reports whether it is. A reader calls it
+// before it blames a shard.
+func (r *Reader) failGuess() bool {
+	if r.isGuessing {
 		r.guessFailed.Store(true)
 	}
+	return r.isGuessing
 }
 
-// tableMemory returns how many bytes the table of a blob takes in memory, at most.
-func tableMemory(blob rs.Blob) int64 {
+// hasBrokenOff reports whether a shard has failed in the middle of its download. No guess causes
+// that: the data service has died, or has met a bad sector.
+func (s *source) hasBrokenOff(err error) bool {
+	return s.download != nil && httpd.IsUnavailable(err) && !errors.Is(err, peer.ErrTimedOut)
+}
+
+// TableMemory returns how many bytes the table of a blob of size bytes takes in memory, roughly.
+func TableMemory(size int64) int64 {
 	const (
 		fixedSize = 256
-		entrySize = 2 * 24 // append may have doubled the capacity
+		entrySize = 32 // 24 bytes, and the spare capacity of a slice
 	)
-	return fixedSize + blob.Stripes()*entrySize
+	return fixedSize + size/rs.StripeSize*entrySize
 }

@@ -3,8 +3,10 @@ package erasure
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -130,4 +132,67 @@ func TestGuessSurvivesCancel(t *testing.T) {
 
 	_, isRemembered := tables.Get(c.blob)
 	require.True(t, isRemembered)
+}
+
+// TestGuessWaitsForSlowShards checks that three slow data services do not end a read, nor start a
+// search. The broker may be down.
+func TestGuessWaitsForSlowShards(t *testing.T) {
+	c := newCluster(t, 2*rs.StripeSize)
+	var wasAsked [rs.Shards]atomic.Bool
+	c.before = func(req request, _ http.ResponseWriter, r *http.Request) int {
+		isFirst := !wasAsked[req.shard].Swap(true)
+		if req.shard < 3 && isFirst {
+			<-r.Context().Done()
+		}
+		return 0
+	}
+
+	reader := c.guess(t, c.remember(t))
+	got, err := io.ReadAll(reader)
+	require.NoError(t, err)
+	require.True(t, bytes.Equal(c.content, got), "the bytes are wrong")
+	require.True(t, reader.IsGuessing(), "a timeout has ended the guess")
+	require.False(t, reader.Damaged())
+}
+
+// TestGuessWithoutBroker lets the search fail after a wrong guess. The shards that it has found at
+// their homes must be used, if they are enough.
+func TestGuessWithoutBroker(t *testing.T) {
+	errNoBroker := errors.New("the broker is down")
+
+	for _, moved := range [][]int{{0}, {0, 1, 2}} {
+		c := newCluster(t, 2*rs.StripeSize)
+		c.respond(http.StatusNotFound, get, moved...)
+
+		reader := c.guess(t, c.remember(t))
+		reader.Search = func(context.Context, placement.Locations) (placement.Locations, error) {
+			return withoutShards(c.locations, moved...), errNoBroker
+		}
+		got, err := io.ReadAll(reader)
+		require.False(t, reader.Damaged(), "moved shards count as damage")
+
+		if len(moved) > rs.ParityShards {
+			require.ErrorIs(t, err, errNoBroker)
+			require.True(t, reader.IsGuessing(), "the blob would be reported as a suspect")
+			continue
+		}
+		require.NoError(t, err)
+		require.True(t, bytes.Equal(c.content, got), "the bytes are wrong")
+	}
+}
+
+// TestTableOfUnseenShardIsNotRemembered fails if later GETs would never look at a parity shard whose
+// home was slow once.
+func TestTableOfUnseenShardIsNotRemembered(t *testing.T) {
+	c := newCluster(t, 2*rs.StripeSize)
+	tables := cache.New[rs.Blob, *rs.Table](1 << 20)
+
+	reader := c.guess(t, tables)
+	reader.sources[5].slow = true
+	_, err := io.ReadAll(reader)
+	require.NoError(t, err)
+
+	_, isRemembered := tables.Get(c.blob)
+	wasSeen := reader.sources[5].table != nil // a busy machine may have needed the shard
+	require.True(t, wasSeen || !isRemembered)
 }

@@ -231,7 +231,7 @@ func (r *Reader) NextStripe() (*rs.Stripe, error) {
 }
 
 // loadStripe reads the next stripe into r.unread. It searches for more shards if there are too few.
-// If the search fails, the error still wraps rs.ErrTooFewShards.
+// If that search fails, the error still wraps rs.ErrTooFewShards.
 func (r *Reader) loadStripe() error {
 	if r.isGuessing {
 		if r.loadByGuess() {
@@ -273,7 +273,7 @@ func (r *Reader) loadFromLocated() error {
 	}
 	if err := r.client.coder.ReconstructData(r.stripe); err != nil {
 		if errors.Is(err, rs.ErrUndecodable) { // the blocks are intact, but do not belong together
-			r.suspectDamage()
+			r.markMismatched()
 			err = fmt.Errorf("%w: %w", hash.ErrMismatch, err)
 		}
 		return fmt.Errorf("blob %x: %w", r.blob.Hash(), err)
@@ -329,7 +329,7 @@ func (r *Reader) verifyHash(data []byte) error {
 	}
 
 	if err := hash.Check(r.hasher, r.blob.Hash()); err != nil {
-		r.suspectDamage() // only the repair can find out which shard is wrong
+		r.markMismatched() // only the repair can find out which shard is wrong
 		return fmt.Errorf("blob %x: %w", r.blob.Hash(), hash.ErrMismatch)
 	}
 	return nil
@@ -465,10 +465,6 @@ func (r *Reader) readHeader(src *source) error {
 // handleFailure decides whether the reader goes on using a shard after an error, and whether the
 // shard needs repair.
 func (r *Reader) handleFailure(src *source, err error) {
-	if r.isGuessing {
-		r.handleFailureOfGuess(src, err)
-		return
-	}
 	r.failed[src.shard] = r.locations[src.shard]
 
 	switch {
@@ -485,6 +481,11 @@ func (r *Reader) handleFailure(src *source, err error) {
 		src.slow = true
 		src.tried = false
 
+	case src.hasBrokenOff(err):
+		src.closeDownload()
+		src.address = ""
+		r.reportDamage(src, err) // even while guessing
+
 	default:
 		// Give up the shard for the rest of the blob.
 		src.closeDownload()
@@ -493,22 +494,18 @@ func (r *Reader) handleFailure(src *source, err error) {
 	}
 }
 
-// suspectDamage notes that the blob needs repair, or that the reader has guessed wrong.
-func (r *Reader) suspectDamage() {
-	if r.isGuessing {
-		r.guessFailed.Store(true)
-		return
+// markDamaged notes that the blob needs repair, unless a wrong guess may be the cause.
+func (r *Reader) markDamaged(src *source, cause error) {
+	if !r.failGuess() {
+		r.reportDamage(src, cause)
 	}
-	r.damaged.Store(true)
 }
 
-// markDamaged is like suspectDamage, if it is known which shard is wrong.
-func (r *Reader) markDamaged(src *source, cause error) {
-	if r.isGuessing {
-		r.guessFailed.Store(true)
-		return
+// markMismatched is like markDamaged, for blocks that are intact but decode to the wrong bytes.
+func (r *Reader) markMismatched() {
+	if !r.failGuess() {
+		r.damaged.Store(true)
 	}
-	r.reportDamage(src, cause)
 }
 
 // reportDamage notes that the blob needs repair, and logs which shard is damaged and why.

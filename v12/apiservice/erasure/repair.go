@@ -106,18 +106,14 @@ func (r *Repairer) rewriteShards(ctx context.Context, blob rs.Blob, from, to pla
 // QueueIfNeeded queues a blob for repair if the reader found damage, or if a shard has a better location.
 // It does not wait for the repair.
 func (r *Repairer) QueueIfNeeded(reader *Reader) {
-	if r.HasBetterLocation(reader.blob, reader.locations) || reader.Damaged() {
+	if r.hasBetterLocation(reader.blob, reader.locations) || reader.Damaged() {
 		r.queue.Add(reader.ctx, reader.blob)
 	}
 }
 
-// HasBetterLocation reports whether a data service without a shard could take a missing shard, or a
+// hasBetterLocation reports whether a data service without a shard could take a missing shard, or a
 // shard that shares its disk with another shard.
-func (r *Repairer) HasBetterLocation(blob rs.Blob, locations placement.Locations) bool {
-	if locations.NumNodes() == blob.StoredShards() {
-		return false // the usual case, so it should cost nothing
-	}
-
+func (r *Repairer) hasBetterLocation(blob rs.Blob, locations placement.Locations) bool {
 	candidates, err := r.findCandidates(blob, repairQuorum)
 	if err != nil {
 		return false

@@ -27,6 +27,9 @@ func (r *Reader) findTable() error {
 	if count >= r.blob.NeededShards() {
 		return nil
 	}
+	if r.guessFailed.Load() {
+		return rs.ErrTooFewShards // a search is faster than a slow data service
+	}
 
 	r.readTables(true) // from the slow ones
 	count = r.chooseTable()

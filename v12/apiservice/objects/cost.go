@@ -28,7 +28,7 @@ func getCost(version es.Metadata, requested part) budget.Cost {
 	length := requested.to - requested.from
 	cost := budget.Cost{Bytes: connectionMemory + stripeMemory, Short: length <= erasure.MaxSmall}
 	if isOneBlob {
-		cost.Bytes += tableMemory(version.Size)
+		cost.Bytes += erasure.TableMemory(version.Size)
 	}
 	return cost
 }
@@ -47,6 +47,3 @@ func smallCost(size int64) budget.Cost {
 	shards := buffer * 3 / 2
 	return budget.Cost{Bytes: connectionMemory + buffer + shards, Short: true}
 }
-
-// tableMemory returns the memory for the table of a blob's stripes: 64 KiB for each GiB.
-func tableMemory(size int64) int64 { return size / (16 << 10) }

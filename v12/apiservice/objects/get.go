@@ -65,6 +65,15 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metad
 		}
 	}
 
+	err = h.sendStripes(w, r, version, requested)
+	if err != nil && r.Context().Err() == nil {
+		h.guesses.forgetList(version)
+	}
+	return err
+}
+
+// sendStripes streams a part of a version, and decodes one stripe at a time.
+func (h *Service) sendStripes(w http.ResponseWriter, r *http.Request, version es.Metadata, requested part) error {
 	body, err := h.openForGet(r.Context(), version, requested.from, requested.to)
 	if err != nil {
 		return err
@@ -100,8 +109,19 @@ func Head(w http.ResponseWriter, r *http.Request, version es.Metadata) error {
 
 // OpenRange returns a reader for the byte range [from, to) of a version. The caller must close it.
 func (h *Service) OpenRange(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
+	exact := opener{listPieces: h.esClient.Blobs, openBlob: h.Open}
+	return exact.openRange(ctx, version, from, to)
+}
+
+// opener says how to find the pieces of a version, and how to open a blob.
+type opener struct {
+	listPieces func(ctx context.Context, version es.Metadata) ([]es.Blob, error)
+	openBlob   func(ctx context.Context, blob rs.Blob, from, to int64) (io.ReadCloser, error)
+}
+
+func (o opener) openRange(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
 	if version.Pieces > 0 {
-		return h.openPieces(ctx, version, from, to)
+		return o.openPieces(ctx, version, from, to)
 	}
 
 	blobHash, err := version.BlobHash()
@@ -109,7 +129,7 @@ func (h *Service) OpenRange(ctx context.Context, version es.Metadata, from, to i
 		return nil, err
 	}
 	blob := rs.NewBlob(version.Size, blobHash)
-	return h.Open(ctx, blob, from, to)
+	return o.openBlob(ctx, blob, from, to)
 }
 
 // findVersion returns the version that a request asks for, by default the newest. If that version

@@ -39,48 +39,21 @@ func newGuesses(limit int64, fetchList func(context.Context, es.Metadata) ([]es.
 
 // openForGet is like OpenRange, but uses the guesses.
 func (h *Service) openForGet(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
-	if version.Pieces > 0 {
-		return h.openPiecesForGet(ctx, version, from, to)
+	isSmall := version.Pieces == 0 && version.Size <= erasure.MaxSmall
+	if isSmall { // sendSmall has already tried the homes
+		return h.OpenRange(ctx, version, from, to)
 	}
 
-	blobHash, err := version.BlobHash()
-	if err != nil {
-		return nil, err
-	}
-	blob := rs.NewBlob(version.Size, blobHash)
-
-	if blob.Size() <= erasure.MaxSmall { // sendSmall has already tried the homes
-		return h.Open(ctx, blob, from, to)
-	}
-	return h.openAtHome(ctx, blob, from, to)
-}
-
-func (h *Service) openPiecesForGet(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
-	list := func() ([]es.Blob, error) {
-		return h.guesses.list(ctx, version)
-	}
-	open := func(ctx context.Context, piece rs.Blob, from, to int64) (io.ReadCloser, error) {
-		content, err := h.openAtHome(ctx, piece, from, to)
-		if err != nil && ctx.Err() == nil {
-			h.guesses.lists.Remove(listKey(version)) // an operator may correct a damaged list
-		}
-		return content, err
-	}
-	reader := &pieceReader{ctx: ctx, open: open, list: list, next: from, to: to}
-
-	if err := reader.openNext(); err != nil {
-		return nil, err
-	}
-	return reader, nil
+	guessing := opener{listPieces: h.guesses.list, openBlob: h.openAtHome}
+	return guessing.openRange(ctx, version, from, to)
 }
 
 // openAtHome is like Open, but guesses that the shards are at their homes.
 func (h *Service) openAtHome(ctx context.Context, blob rs.Blob, from, to int64) (io.ReadCloser, error) {
 	homes := h.dataServices.Homes(blob)
 
-	// If a home is down, another data service may have its shard, or should get it. Only a locate
-	// can tell.
-	if homes.NumShards() < blob.NeededShards() || h.repairer.HasBetterLocation(blob, homes) {
+	// A shard without a live home is elsewhere, or needs repair. Only a locate can tell.
+	if homes.NumShards() < blob.StoredShards() {
 		return h.Open(ctx, blob, from, to)
 	}
 
@@ -114,6 +87,11 @@ func (g *guesses) list(ctx context.Context, version es.Metadata) ([]es.Blob, err
 		return nil, err
 	}
 	return result.([]es.Blob), nil
+}
+
+// forgetList drops the list of a version. It may be damaged, and an operator may correct it.
+func (g *guesses) forgetList(version es.Metadata) {
+	g.lists.Remove(listKey(version))
 }
 
 // listKey identifies a version. Its name and number are not enough: after a recovery, another

@@ -43,11 +43,11 @@ type pieceReader struct {
 
 // openPieces returns a reader for the byte range [from, to) of a version that has pieces. The
 // caller must close it.
-func (h *Service) openPieces(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
+func (o opener) openPieces(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
 	list := func() ([]es.Blob, error) {
-		return h.esClient.Blobs(ctx, version)
+		return o.listPieces(ctx, version)
 	}
-	reader := &pieceReader{ctx: ctx, open: h.Open, list: list, next: from, to: to}
+	reader := &pieceReader{ctx: ctx, open: o.openBlob, list: list, next: from, to: to}
 
 	if err := reader.openNext(); err != nil {
 		return nil, err

@@ -41,8 +41,12 @@ func (b *Blobs) reportFailedWrite(ctx context.Context, err error) {
 
 // reportRead tells maintenance if a read has failed.
 func (b *Blobs) reportRead(decoder *erasure.Reader) {
-	if decoder.Failed() {
-		b.reporter.CountFailedRead()
+	if !decoder.Failed() {
+		return
+	}
+	b.reporter.CountFailedRead()
+
+	if !decoder.IsGuessing() { // otherwise the locate has failed, which says nothing about the blob
 		b.reporter.AddSuspect(decoder.Hash())
 	}
 }
