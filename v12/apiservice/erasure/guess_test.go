@@ -21,7 +21,12 @@ func (c *cluster) guess(t *testing.T, tables *Tables) *Reader {
 	reader := c.client.OpenRange(t.Context(), c.blob, c.locations, 0, c.blob.Size())
 	t.Cleanup(reader.Close)
 
+	searches := 0
 	reader.Search = func(context.Context, placement.Locations) (placement.Locations, error) {
+		searches++
+		if searches > 3 {
+			return placement.Locations{}, rs.ErrTooFewShards
+		}
 		return c.locations, nil
 	}
 	reader.Guess(tables)
