@@ -5,7 +5,6 @@ package buckets
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
-	"gostore/common/hash"
 )
 
 // Bucket has the settings of a bucket. The objects in it are those whose names begin with BUCKET/.
@@ -240,17 +238,4 @@ func (s *Store) invalidateCache() {
 	defer s.mu.Unlock()
 
 	s.changedAt = time.Now()
-}
-
-// Tag is a tag of a bucket or an object.
-type Tag struct{ Key, Value string }
-
-// TagsPrefix is how the ID of a TagDocument begins.
-const TagsPrefix = "tags:"
-
-// TagDocument returns the document for the tags that a version gets after its PUT.
-func (s *Store) TagDocument(version es.Metadata) *es.Document {
-	nameHash := hash.Of([]byte(version.Name))
-	id := fmt.Sprintf("%s%s:%d", TagsPrefix, nameHash.Hex(), version.Version)
-	return s.Metadata.Document(id)
 }

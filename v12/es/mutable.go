@@ -204,6 +204,26 @@ func (c *Client) ExistingDocuments(ctx context.Context, ids []string) (map[strin
 	return exists, nil
 }
 
+// LoadDocuments returns the content of those documents in the index of the versions that exist, by
+// ID. It asks for many in one request.
+func (c *Client) LoadDocuments(ctx context.Context, ids []string) (map[string]json.RawMessage, error) {
+	items := make([]*elastic.MultiGetItem, len(ids))
+	for i, id := range ids {
+		items[i] = elastic.NewMultiGetItem().Index(c.index).Id(id)
+	}
+
+	docs, err := c.multiGet(ctx, items)
+	if err != nil {
+		return nil, err
+	}
+
+	sources := map[string]json.RawMessage{}
+	for _, doc := range docs {
+		sources[doc.Id] = doc.Source
+	}
+	return sources, nil
+}
+
 // DocumentIDs returns the IDs with a prefix of those documents in the index of the versions that
 // are neither versions nor tombstones. It may miss changes after the last RefreshVersions.
 func (c *Client) DocumentIDs(ctx context.Context, prefix string) ([]string, error) {

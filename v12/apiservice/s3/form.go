@@ -14,6 +14,7 @@ import (
 
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/apiservice/signature"
+	"gostore/chapter12/buckets"
 	"gostore/common/httpd"
 )
 
@@ -288,7 +289,7 @@ func setTaggingHeader(header http.Header, tagsXML string) error {
 		return err
 	}
 
-	header.Set(taggingHeader, formatTags(body.TagSet.Tags))
+	header.Set(buckets.TagsHeader, formatTags(body.TagSet.Tags))
 	return nil
 }
 

@@ -81,11 +81,11 @@ func (s *Service) parseMetadata(r *request) (es.Metadata, error) {
 	maps.Copy(headers, ownLock.Headers())
 	headers["Last-Modified"] = buckets.LastModifiedNow() // replaced when the version is added
 
-	if tags := r.Header.Get(taggingHeader); tags != "" {
+	if tags := r.Header.Get(buckets.TagsHeader); tags != "" {
 		if err := checkTaggingHeader(tags); err != nil {
 			return es.Metadata{}, err
 		}
-		headers[taggingHeader] = tags
+		headers[buckets.TagsHeader] = tags
 	}
 
 	meta, err := parseUserMeta(r.Header)

@@ -99,7 +99,7 @@ func TestOnlyReadersSeeMore(t *testing.T) {
 
 		require.Equal(t, allowed, store.send(who, "HEAD /"+bucket+"/cat"))
 		assert.Equal(t, want, store.response.Header().Get("X-Amz-Tagging-Count") != "", "%s counts tags", who)
-		assert.Empty(t, store.response.Header().Get(taggingHeader))
+		assert.Empty(t, store.response.Header().Get(buckets.TagsHeader))
 
 		require.Equal(t, allowed, store.send(who, "PUT /"+own+"/cat | X-Amz-Copy-Source: "+bucket+"/cat"))
 		require.Equal(t, allowed, store.send(who, "GET /"+own+"/cat?tagging"))

@@ -16,8 +16,6 @@ import (
 )
 
 const (
-	taggingHeader = "X-Amz-Tagging"
-
 	maxObjectTags     = 10
 	maxBucketTags     = 50
 	maxTagKeyLength   = 128 // characters
@@ -37,7 +35,7 @@ func (s *Service) getTags(w http.ResponseWriter, r *request) error {
 	}
 	r.setVersionHeader(w, version)
 
-	encoded, err := s.loadTags(r, version)
+	encoded, err := s.buckets.Tags(r.Context(), version)
 	if err != nil {
 		return err
 	}
@@ -79,17 +77,7 @@ func (s *Service) changeTags(w http.ResponseWriter, r *request, tags string) err
 		return err
 	}
 
-	document := tagDocument{Tags: tags, Fingerprint: buckets.Fingerprint(version)}
-	return s.buckets.TagDocument(version).Overwrite(r.Context(), document)
-}
-
-// tagDocument stores tags that are set after the PUT. The tags of the PUT itself are in the headers
-// of its version, and never change.
-type tagDocument struct {
-	Tags string `json:"tags"`
-
-	// Fingerprint is that of the version, or "" if an earlier chapter has stored the tags.
-	Fingerprint string `json:"fingerprint"`
+	return s.buckets.SetTags(r.Context(), version, tags)
 }
 
 // markRetagged records that the bucket has tag documents, so that a GET looks for them. The first
@@ -114,31 +102,17 @@ func (s *Service) markRetagged(r *request) error {
 	return nil
 }
 
-// loadTags returns the current tags of a version, encoded like a query.
-func (s *Service) loadTags(r *request, version es.Metadata) (string, error) {
-	current := tagDocument{Tags: version.Headers[taggingHeader]} // stays if there is no document
-	if err := s.buckets.TagDocument(version).Load(r.Context(), &current); err != nil {
-		return "", err
-	}
-
-	// A recovery may have kept the tags of a lost version, whose number this one has got.
-	if current.Fingerprint != "" && current.Fingerprint != buckets.Fingerprint(version) {
-		return version.Headers[taggingHeader], nil
-	}
-	return current.Tags, nil
-}
-
 // setTagCount tells the client how many tags a version has, if it has any and the client may see
 // them.
 func (s *Service) setTagCount(w http.ResponseWriter, r *request, version es.Metadata) error {
 	if !r.account.MayRead(r.bucket) {
 		return nil
 	}
-	tags := version.Headers[taggingHeader]
+	tags := version.Headers[buckets.TagsHeader]
 
 	// In a bucket where no tags were ever changed, we save the request to Elasticsearch.
 	if !r.settings.Retagged.IsZero() {
-		current, err := s.loadTags(r, version)
+		current, err := s.buckets.Tags(r.Context(), version)
 		if err != nil {
 			return err
 		}
@@ -162,15 +136,15 @@ func (s *Service) copyTags(sourceRequest *request, source es.Metadata, headers m
 		return nil
 	}
 
-	tags, err := s.loadTags(sourceRequest, source)
+	tags, err := s.buckets.Tags(sourceRequest.Context(), source)
 	if err != nil {
 		return err
 	}
 
 	if tags == "" {
-		delete(headers, taggingHeader)
+		delete(headers, buckets.TagsHeader)
 	} else {
-		headers[taggingHeader] = tags
+		headers[buckets.TagsHeader] = tags
 	}
 	return nil
 }
@@ -276,14 +250,14 @@ func isTagText(text string, maxLength int) bool {
 func parseTags(encoded string) ([]buckets.Tag, error) {
 	query, err := url.ParseQuery(encoded)
 	if err != nil {
-		return nil, refuse("InvalidArgument", "header %s: %v", taggingHeader, err)
+		return nil, refuse("InvalidArgument", "header %s: %v", buckets.TagsHeader, err)
 	}
 
 	var tags []buckets.Tag
 	for key, values := range query {
 		if key == "" || len(values) > 1 {
 			return nil, refuse("InvalidArgument", "header %s: the key %.200q is empty, or not the only one",
-				taggingHeader, key)
+				buckets.TagsHeader, key)
 		}
 		tags = append(tags, buckets.Tag{Key: key, Value: values[0]})
 	}

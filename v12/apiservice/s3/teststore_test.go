@@ -249,7 +249,7 @@ func versionOfKind(kind string) es.Metadata {
 		clear(headers)
 	}
 	headers["Etag"] = `"tag"`
-	headers[taggingHeader] = "secret=yes"
+	headers[buckets.TagsHeader] = "secret=yes"
 
 	// Two pieces can be leased without a locator.
 	piece := es.Blob{Hash: hash.Of([]byte("a")), Size: 1}
