@@ -199,7 +199,9 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 
-	state := status.NewState(metadata.MaintenanceDocument("report"), log)
+	state := status.NewState(metadata.MaintenanceDocument(status.DocumentID), log)
+	state.Update(func(r *status.Report) { r.KeepVersions = &cfg.gc.KeepVersions })
+
 	counter := rollback.NewCounter(metadata.Counter(), dataServices.Live, dataClient, state, log)
 	commands := newCommands(metadata, log)
 	disks := inventory.NewDisks(dataServices, dataClient)

@@ -52,6 +52,9 @@ type Report struct {
 	OrphansRemoved  int64     `json:"orphansRemoved"`
 	BytesFreed      int64     `json:"bytesFreed"`
 
+	// KeepVersions is the setting KEEP_VERSIONS, or 0 if it is not set. It is nil before release 1.3.
+	KeepVersions *int64 `json:"keepVersions"`
+
 	// OrphansCounted is the start of the last count that has found shards which nothing refers to.
 	OrphansCounted time.Time `json:"orphansCounted,omitzero"`
 

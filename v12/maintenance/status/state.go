@@ -13,6 +13,9 @@ import (
 	"gostore/chapter12/maintenance/task"
 )
 
+// DocumentID is the ID of the saved report, in the index of maintenance.
+const DocumentID = "report"
+
 const saveInterval = 2 * time.Second
 
 // State holds the report in memory and saves it in Elasticsearch, so that counters and scans
@@ -87,6 +90,7 @@ func (s *State) Load(ctx context.Context) error {
 
 	s.Update(func(r *Report) {
 		saved.Health = r.Health
+		saved.KeepVersions = r.KeepVersions // our own setting
 
 		// Once this process has counted or found damage, its health rests on what it knows.
 		if !r.Counted.IsZero() || len(r.Damaged) > 0 {
