@@ -54,6 +54,21 @@ func Tests() []suite.Test {
 		{Name: "StandbyTakesOver", Run: standbyTakesOver, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "CutOffHolderHandsOver", Run: cutOffHolderHandsOver, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "HolderKeepsRenewing", Run: holderKeepsRenewing, Needs: suite.OwnStore},
+		{Name: "RewindBringsBack", Run: rewindBringsBack, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindRefuses", Run: rewindRefuses, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindNamesDoubts", Run: rewindNamesDoubts, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindKeepsLocks", Run: rewindKeepsLocks, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindBesideRules", Run: rewindBesideRules, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindBesideKeepVersions", Run: rewindBesideKeepVersions, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindBesideWriter", Run: rewindBesideWriter, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindIsInterrupted", Run: rewindIsInterrupted, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindModel", Run: rewindModel, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "ExtendWeakensNoLock", Run: extendWeakensNoLock, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "ExtendReports", Run: extendReports, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "ExtendBesideClient", Run: extendBesideClient, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindAndExtendCheckStore", Run: rewindAndExtendCheckStore, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindAndExtendLongestList", Run: rewindAndExtendLongestList, Needs: suite.OwnStore},
+		{Name: "RewindAndExtendManyKeys", Run: rewindAndExtendManyKeys, Needs: suite.OwnStore | suite.Alone},
 	})
 }
 

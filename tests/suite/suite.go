@@ -60,7 +60,7 @@ func Main(m *testing.M) {
 	flag.String("api", "", "test the running server at `HOST:PORT[,HOST:PORT]` instead of a cluster started by the tests")
 	flag.Bool("long", false, "run the long form of tests that have one")
 	flag.Bool("processes", false, "run every test with processes, and none in simulated time")
-	flag.Uint64("seed", 0, "let this `NUMBER` choose the requests and faults of the test Hours")
+	flag.Uint64("seed", 0, "let this `NUMBER` choose the requests and faults of the tests Hours and RewindModel")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
 
 	exitCode := m.Run()

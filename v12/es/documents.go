@@ -123,6 +123,33 @@ func (c *Client) getDocument(ctx context.Context, id string) (*elastic.GetResult
 	return found, nil
 }
 
+// Successors looks up the next number after each version, with many per request. A version may have
+// the number 0. Element i of the result is what follows versions[i]: a version, a tombstone, a
+// damaged document, or the zero value.
+func (c *Client) Successors(ctx context.Context, versions []Metadata) ([]Listed, error) {
+	ids := make([]string, len(versions))
+	items := make([]*elastic.MultiGetItem, len(versions))
+	for i, version := range versions {
+		ids[i] = versionID(version.Name, version.Version+1)
+		items[i] = elastic.NewMultiGetItem().Index(c.index).Id(ids[i]).FetchSource(withoutBlobLists())
+	}
+
+	docs, err := c.multiGet(ctx, items)
+	if err != nil {
+		return nil, err
+	}
+
+	// docs has the same order as ids, but lacks those that do not exist.
+	successors := make([]Listed, len(ids))
+	for i, id := range ids {
+		if len(docs) > 0 && docs[0].Id == id {
+			successors[i].Metadata, successors[i].Err = decodeVersion(id, docs[0].Source)
+			docs = docs[1:]
+		}
+	}
+	return successors, nil
+}
+
 // searchHighestNumber returns the highest version number that is visible to searches, or 0. If the
 // caller passes a number as below, only lower numbers count.
 func (c *Client) searchHighestNumber(ctx context.Context, name string, below ...any) (int64, error) {

@@ -31,6 +31,17 @@ func (m *Metadata) Date(previous Metadata, now time.Time) {
 	}
 }
 
+// AddedAt is like Modified, but in milliseconds where they are known.
+func (m Metadata) AddedAt() time.Time {
+	if m.Added > 0 {
+		return time.UnixMilli(m.Added)
+	}
+	if m.Added == Gap {
+		return time.Time{}
+	}
+	return m.Modified()
+}
+
 // AddDated is like Add, but calls Date before each attempt.
 func (c *Client) AddDated(ctx context.Context, metadata Metadata) (int64, error) {
 	ctx, cancel := WithAddTimeout(ctx)

@@ -206,3 +206,28 @@ func TestDefaultFrom(t *testing.T) {
 		assert.Equal(t, compliance(test.want), period.From(timeOf(t, test.added)), "%+v", test)
 	}
 }
+
+// TestExtended fails if "lock extend" could weaken a lock, or overlook one that is too weak.
+func TestExtended(t *testing.T) {
+	until := time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC)
+	earlier := until.Add(-time.Nanosecond)
+	later := until.Add(time.Nanosecond)
+
+	wanted := NewRetention(Compliance, until)
+	for current, want := range map[Retention]Retention{
+		{}:                                wanted,
+		NewRetention(Compliance, earlier): wanted,
+		NewRetention(Governance, earlier): wanted,
+		NewRetention(Governance, until):   wanted,
+		NewRetention(Compliance, later):   NewRetention(Compliance, later),
+	} {
+		got, err := current.Extended(until)
+		require.NoError(t, err, current)
+		assert.Equal(t, want, got, current)
+	}
+
+	for _, current := range []Retention{NewRetention(Governance, later), {Mode: Compliance, Until: "damaged"}} {
+		_, err := current.Extended(until)
+		assert.Error(t, err, current)
+	}
+}

@@ -1,6 +1,11 @@
 package lock
 
-import "time"
+import (
+	"fmt"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
+)
 
 // The modes of a retention. An account with the right admin can bypass GOVERNANCE. Nobody can
 // weaken COMPLIANCE.
@@ -83,6 +88,27 @@ func (r Retention) CheckChange(next Retention, actor Actor) error {
 	return refuse("with COMPLIANCE until %s, and %s: nobody can override that", r.Until, now)
 }
 
+// Extended returns the retention that has COMPLIANCE until at least a time, and is not weaker than r.
+// If there is none, it returns an error that says why.
+func (r Retention) Extended(until time.Time) (Retention, error) {
+	if r.IsZero() {
+		return NewRetention(Compliance, until), nil
+	}
+
+	end, isReadable := r.End()
+	switch {
+	case !isReadable:
+		return Retention{}, fmt.Errorf("its retention is damaged, with the mode %.40q and the date %.40q", r.Mode, r.Until)
+	case r.Mode == Compliance && !end.Before(until):
+		return r, nil
+	case end.After(until):
+		// Our date would shorten it, and its own may be a century away.
+		return Retention{}, fmt.Errorf("it has GOVERNANCE until %s, which an account with admin can bypass: "+
+			"end that retention, and extend again", r.Until)
+	}
+	return NewRetention(Compliance, until), nil
+}
+
 // isActive reports whether the retention still protects at a time, which is zero if it is uncertain.
 func (r Retention) isActive(now time.Time) bool {
 	if r.IsZero() {
@@ -140,4 +166,15 @@ type Default struct {
 func (d Default) From(added time.Time) Retention {
 	nextSecond := added.UTC().Truncate(time.Second).Add(time.Second)
 	return NewRetention(d.Mode, nextSecond.AddDate(d.Years, 0, d.Days))
+}
+
+// String returns a text such as "COMPLIANCE for 30 days", or "none".
+func (d Default) String() string {
+	switch {
+	case d == Default{}:
+		return "none"
+	case d.Years > 0:
+		return d.Mode + " for " + english.Plural(d.Years, "year", "")
+	}
+	return d.Mode + " for " + english.Plural(d.Days, "day", "")
 }

@@ -128,6 +128,8 @@ func (a *admin) root() *cobra.Command {
 	root.AddCommand(a.quotaCommand())
 	root.AddCommand(a.accountCommand())
 	root.AddCommand(a.enableCommand())
+	root.AddCommand(a.lockCommand())
+	root.AddCommand(a.rewindCommand())
 	root.AddCommand(a.recoverCommand())
 
 	// For an unknown shell or topic, cobra would print the help and succeed.
@@ -190,15 +192,22 @@ func (a *admin) knowsMetadata() bool {
 // openMetadata returns a client of the store's index. It also returns the errors of all settings
 // that were read before.
 func (a *admin) openMetadata() (*es.Client, error) {
+	return a.openMetadataWith(a.readMetadataConfig())
+}
+
+func (a *admin) readMetadataConfig() es.Config {
 	cfg := es.Config{Admin: true}
 	cfg.URL = a.env.Required("ES_SERVER", "Elasticsearch nodes (URL or host:port), separated by commas")
 	cfg.Index = a.env.OrElse("ES_INDEX", "metadata", "index with the metadata")
 	cfg.TLS = a.certs.Servers
 	cfg.Network = a.env.Network
+	return cfg
+}
+
+func (a *admin) openMetadataWith(cfg es.Config) (*es.Client, error) {
 	if err := a.env.Err(); err != nil {
 		return nil, err
 	}
-
 	return es.New(cfg, metrics.New(), a.log)
 }
 

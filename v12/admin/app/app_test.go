@@ -36,6 +36,11 @@ func TestBadInput(t *testing.T) {
 		"status": "ES_SERVER", "usage": "ES_SERVER", "usage --json": `{"error":"`,
 		"account": "ACCOUNTS_KEY", "account remvoe a": "usage:",
 		"enable": "usage: gostore-admin enable object-lock", "enable object-lock": "ES_SERVER",
+
+		"rewind backup --to 2027-01-31T02:00:00": "not a time with a zone",
+		"rewind backup --to 2027-01-31":          "write it like 2027-",
+		"lock extend backup":                     "--compliance-days",
+		"lock extend b --compliance-days 3654":   "MAX_COMPLIANCE_DAYS",
 	} {
 		out, err := execute(strings.Fields(args)...)
 		require.Error(t, err, args)
@@ -61,6 +66,19 @@ func TestExitCodes(t *testing.T) {
 		"enable locks":           2,
 		"enable object-lock now": 2,
 		"enable object-lock":     1,
+
+		"rewind":                             2,
+		"rewind backup":                      2,
+		"rewind backup --to yesterday":       2,
+		"rewind b --to 2027-01-31T02:00:00Z": 1,
+
+		"lock":                               2,
+		"lock shorten backup":                2,
+		"lock extend backup":                 2,
+		"lock extend b --compliance-days -1": 2,
+		"lock extend b --compliance-days 31": 1,
+
+		"lock extend b --compliance-days 31 --prefix \xff": 2,
 
 		"recover --accept-loss --accept-rollback": 2,
 	} {

@@ -29,6 +29,10 @@ func TestJSONFields(t *testing.T) {
 		describeJSON("quota ", reflect.TypeFor[map[string]metrics.Quota]()),
 		describeJSON("enable ", reflect.TypeFor[enabled]()),
 		describeJSON("recover ", reflect.TypeFor[outcome]()),
+		describeJSON("rewind ", reflect.TypeFor[rewound]()),
+		describeJSON("rewind .keys", reflect.TypeFor[[]rewoundKey]()),
+		describeJSON("lock extend ", reflect.TypeFor[extended]()),
+		describeJSON("lock extend .versions", reflect.TypeFor[[]extendedVersion]()),
 	)
 	assert.ElementsMatch(t, promised, fields)
 }

@@ -38,17 +38,9 @@ func examineHealth(r *report) (any, []string) {
 		return nil, r.describeChecks()
 	}
 
-	lines := slices.Concat(r.describeWarnings(), r.describeChecks(), r.describeDataServices(), r.describeWork())
+	// Warnings do not change the answer.
+	lines := slices.Concat(asWarnings(r.Warnings), r.describeChecks(), r.describeDataServices(), r.describeWork())
 	return r.raw, lines
-}
-
-// describeWarnings returns a line for each warning. Warnings do not change the answer.
-func (r *report) describeWarnings() []string {
-	var lines []string
-	for _, warning := range r.Warnings {
-		lines = append(lines, "warning: "+warning)
-	}
-	return lines
 }
 
 // describeChecks returns a table of the checks, with the age of their evidence.

@@ -26,6 +26,7 @@ import (
 	"gostore/chapter12/buckets"
 	"gostore/chapter12/clock"
 	"gostore/chapter12/es"
+	"gostore/chapter12/lock"
 	"gostore/chapter12/notice"
 	"gostore/chapter12/quota"
 	"gostore/common/budget"
@@ -96,8 +97,7 @@ func readSettings(env *service.Env) settings {
 	}
 	cfg.s3Buckets = readBuckets(env, cfg.s3Address, cfg.accounts.Root)
 
-	const tenYears = 3653 // days
-	cfg.maxComplianceDays = env.Number("MAX_COMPLIANCE_DAYS", tenYears, 1, "how far ahead a COMPLIANCE lock may reach")
+	cfg.maxComplianceDays = lock.ReadMaxDays(env)
 
 	return cfg
 }

@@ -37,6 +37,9 @@ const (
 	forever = time.Duration(math.MaxInt64)
 )
 
+// ErrTooFewShards means that a blob could not be leased. It is lost, or its data services are down.
+var ErrTooFewShards = httpd.Unavailable("too few shards of the content are left: try again")
+
 // Client takes leases on blobs, and then creates the document that names them. It is safe for
 // concurrent use.
 type Client struct {
@@ -230,7 +233,7 @@ func (c *Client) leaseBatch(ctx context.Context, blobs []es.Blob, hasQuorum quor
 		}
 	}
 
-	return 0, httpd.Unavailable("too few shards of the content are left: try again")
+	return 0, ErrTooFewShards
 }
 
 // allHaveQuorum reports whether enough shards of every blob are leased.

@@ -195,6 +195,20 @@ func (m *Members) Sync(ctx context.Context) error {
 	return nil
 }
 
+// Load reads the map once, for a command that must not change it. Such a command does not call Run.
+func (m *Members) Load(ctx context.Context) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	var saved savedMap
+	if err := m.document.Load(ctx, &saved); err != nil {
+		return err
+	}
+
+	m.setMap(saved.Changes)
+	return nil
+}
+
 // logNewChanges logs the changes that the current map does not have yet.
 func (m *Members) logNewChanges(changes []placement.Change) {
 	numKnown := len(m.Map().Changes)

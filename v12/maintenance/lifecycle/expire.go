@@ -160,7 +160,7 @@ func (sw *Sweeper) oldVersionExpires(rule buckets.Rule, newer []es.Metadata) boo
 	}
 
 	successor := newer[len(newer)-1]
-	return sw.daysHavePassed(addedAt(successor), rule.Old.NoncurrentDays)
+	return sw.daysHavePassed(successor.AddedAt(), rule.Old.NoncurrentDays)
 }
 
 // latestVersionExpires reports whether entry is the latest version of its object, and a rule lets
@@ -175,21 +175,7 @@ func (sw *Sweeper) latestVersionExpires(rule buckets.Rule, entry buckets.Entry) 
 	if removesMarkers && buckets.IsMarker(entry.Metadata) {
 		return true
 	}
-	return sw.daysHavePassed(addedAt(entry.Metadata), expiration.Days)
-}
-
-// addedAt returns when a version was added, or the zero value if it has no time because an earlier
-// chapter has added it.
-func addedAt(version es.Metadata) time.Time {
-	if version.Added != 0 {
-		return time.UnixMilli(version.Added)
-	}
-
-	modified, err := http.ParseTime(version.Headers["Last-Modified"])
-	if err != nil {
-		return time.Time{}
-	}
-	return modified
+	return sw.daysHavePassed(entry.AddedAt(), expiration.Days)
 }
 
 // daysHavePassed reports whether a number of days has passed since a time. It is false if either is

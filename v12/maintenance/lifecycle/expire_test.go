@@ -175,7 +175,7 @@ func TestAgeOfVersion(t *testing.T) {
 		{"too many days for a Duration", es.Metadata{Added: yesterday}, today(), 110_000, false},
 	} {
 		sw := &Sweeper{now: func() time.Time { return test.now }, day: oneDay}
-		assert.Equal(t, test.want, sw.daysHavePassed(addedAt(test.version), &test.days), test.name)
+		assert.Equal(t, test.want, sw.daysHavePassed(test.version.AddedAt(), &test.days), test.name)
 	}
 }
 
