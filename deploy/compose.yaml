@@ -48,6 +48,7 @@ x-accounts: &accounts
   <<: *servers
   S3_ROOT_KEY: ${S3_ROOT_KEY:?choose an access key, see docs/compose.md}
   ACCOUNTS_KEY: ${ACCOUNTS_KEY:-}
+  MAX_COMPLIANCE_DAYS: ${MAX_COMPLIANCE_DAYS:-}
 
 services:
   api:

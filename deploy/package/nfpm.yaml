@@ -34,7 +34,7 @@ contents:
   - src: deploy/package/admin.sh
     dst: /usr/bin/gostore-admin
     file_info: {mode: 0755}
-  - src: deploy/*.service
+  - src: deploy/*.{service,timer}
     dst: /usr/lib/systemd/system/
     file_info: {mode: 0644}
   # Not in /usr/share/doc, which minimal systems leave out.
