@@ -26,9 +26,11 @@ const (
 	backups = "docs/backups.md"
 
 	settingUp = "Set up a bucket for backups"
+	extending = "Extend the locks every week"
 	checking  = "Check the backups every week"
 	failing   = "When the check fails"
 	goingBack = "Objects were deleted or overwritten"
+	fetching  = "Without access to the store's machines"
 	copying   = "Keep a copy elsewhere"
 )
 
@@ -61,9 +63,14 @@ func TestDrill(t *testing.T) {
 	first.requireLocked(t, locked)
 	thief.removeVersions(t)
 
+	t.Log("the disks are full")
+	thief.fillDisks(t)
+
 	t.Log("the way back")
 	first.stopAttack(t, thief)
 	first.restore(t, goodTime)
+	copier.fetchBucket(t, goodTime)
+	first.goOn(t)
 
 	t.Log("the whole store is lost")
 	for _, p := range first.Cluster.All() {
@@ -103,25 +110,42 @@ func (d *drill) requireTyped(t *testing.T, isWanted func(heading string) bool) {
 // backUpTwice leaves two backups, with the account of the backup program, and extends their retention. It prunes an
 // earlier one, whose files the thief brings back.
 func (s *site) backUpTwice(t *testing.T) {
-	client := s.openShell(t)
-	client.names["secret"] = s.names["secret of restic"]
-	client.connectAs(t, "restic")
-	client.sh(t, "export RESTIC_REPOSITORY=s3:$endpoint/$bucket; restic -q init >/dev/null")
+	client := s.openBackupShell(t)
+	client.sh(t, "restic -q init >/dev/null")
 
 	// The later backups need a pack of the first, which is large enough to be stored in pieces.
 	shared := suite.NewBody(9 << 20)
 	for _, name := range []string{"sunday", "monday", "tuesday"} {
-		dir := filepath.Join(s.files, name)
-		require.NoError(t, os.Mkdir(dir, 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "shared"), shared, 0o644))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "own"), suite.NewBody(100_000), 0o644))
-
-		client.sh(t, "restic -q backup --tag "+name+" "+cluster.Quote(dir))
+		client.backUp(t, name, shared)
 	}
 	client.sh(t, "restic -q forget --group-by host --keep-last 2 --prune >/dev/null")
 
-	client.do(t, settingUp, 4)
+	s.only(t, extending, "gostore-admin") // TestManual has the timer
 	s.requireCurrentExtended(t)
+}
+
+// openBackupShell returns a shell with the account of the backup program.
+func (s *site) openBackupShell(t *testing.T) *operator {
+	client := s.openShell(t)
+	client.connectRestic(t)
+	return client
+}
+
+// connectRestic enters the secret that the account of the backup program has now.
+func (o *operator) connectRestic(t *testing.T) {
+	o.names["secret"] = o.site.names["secret of restic"]
+	o.connectAs(t, "restic")
+	o.sh(t, "export RESTIC_REPOSITORY=s3:$endpoint/$bucket")
+}
+
+// backUp stores a new directory, with a file of its own and one that other backups may have too.
+func (o *operator) backUp(t *testing.T, name string, shared []byte) {
+	dir := filepath.Join(o.site.files, name)
+	require.NoError(t, os.Mkdir(dir, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "shared"), shared, 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "own"), suite.NewBody(100_000), 0o644))
+
+	o.sh(t, "restic -q backup --tag "+name+" "+cluster.Quote(dir))
 }
 
 // requireCurrentExtended checks that deleted objects have kept the default retention, or they would never expire. All
@@ -151,10 +175,6 @@ func (s *site) startCopying(t *testing.T) *operator {
 	copier.names["secret"] = s.names["secret of copier"]
 	copier.connectAs(t, "copier")
 	copier.do(t, copying, 1)
-
-	// A weekly job must notice if its key is refused, or if the listing fails.
-	copier.sh(t, "! extend .IsLatest >/dev/null")
-	copier.sh(t, "! bucket=backup-missing extend .IsLatest 2>/dev/null")
 	return copier
 }
 
@@ -196,6 +216,7 @@ func (s *site) loseAndRebuild(t *testing.T) {
 
 	// The first steps mount an empty disk, and start its service. TestManual has them.
 	for _, p := range lost {
+		mountDisk(t, p.Root)
 		require.NoError(t, p.Start())
 	}
 	s.run(t, sessionOf(t, operating, "Replace a disk")[1][2:])
@@ -204,7 +225,7 @@ func (s *site) loseAndRebuild(t *testing.T) {
 
 // stopAttack takes the first two steps of the way back.
 func (s *site) stopAttack(t *testing.T, thief *thief) {
-	s.do(t, goingBack, 0, 1, 2)
+	s.do(t, goingBack, 0, 1)
 	thief.s3.Want(t, "403 SignatureDoesNotMatch", "GET ", "")
 	s.account("restic", s.names["secret of restic"]).AwaitOutcome(t, "403 InvalidAccessKeyId")
 
@@ -213,7 +234,7 @@ func (s *site) stopAttack(t *testing.T, thief *thief) {
 	publish(t, keeper)
 
 	began := time.Now()
-	s.do(t, goingBack, 3, 4, 5)
+	s.do(t, goingBack, 2, 3, 4)
 	s.sh(t, "grep -q NoncurrentDays settings.txt && grep -q s3:GetObject settings.txt && grep -q AllUsers settings.txt")
 	s.sh(t, "! grep ^KEEP_VERSIONS /etc/gostore/store.env")
 	keeper.Want(t, "404 NoSuchLifecycleConfiguration", "GET ?lifecycle", "")
@@ -222,62 +243,94 @@ func (s *site) stopAttack(t *testing.T, thief *thief) {
 	s.requireExtended(t, "backup", began)
 }
 
-// restore takes the last two steps of the way back, while the old bucket is over its quota.
+// restore takes steps 3 and 4 of the way back, while the disks and the quota are full.
 func (s *site) restore(t *testing.T, goodTime time.Time) {
-	s.do(t, goingBack, 6)
+	s.do(t, goingBack, 5)
 	logged := strings.Fields(s.try(t, "grep -m 1 ' keys=' writes.log"))[0]
 	attack, err := time.Parse("time="+time.RFC3339, logged)
 	require.NoError(t, err)
 	require.True(t, attack.After(goodTime), "the log shows an attack at %v, before the backup has ended", attack)
 
+	s.keeper().Want(t, diskFull, "PUT /more", string(suite.NewBody(1<<20)))
 	s.sh(t, "gostore-admin quota set backup 1MiB >/dev/null")
 	before := s.readVersions(t, "backup")
 
 	s.names["good time"] = goodTime.Format(time.RFC3339)
-	s.do(t, goingBack, 7, 8)
-	require.Contains(t, s.try(t, "rclone lsf store:$bucket"), "locks/", "the stale locks should be back")
-	s.keeper().In(s.names["new bucket"]).Want(t, "404 NoSuchObjectLockConfiguration", "GET /config?retention", "")
+	s.do(t, goingBack, 6)
+	require.Contains(t, s.printed, `doubt: "locks/`, "the thief has removed the markers of these")
+	require.Contains(t, s.printed, "is over its quota")
+	s.requireLocked(t, before)
 
+	s.do(t, goingBack, 7)
+	s.sh(t, "diff -r "+cluster.Quote(s.files+"/tuesday")+" "+cluster.Quote("restored"+s.files+"/tuesday"))
+	s.requireBackups(t, "monday", "tuesday")
+}
+
+// fetchBucket restores the bucket into a directory, with a key that may only read.
+func (o *operator) fetchBucket(t *testing.T, goodTime time.Time) {
+	o.names["good time"] = goodTime.Format(time.RFC3339)
+	o.do(t, fetching, 0)
+
+	o.sh(t, "export RESTIC_REPOSITORY=repository")
+	o.requireBackups(t, "monday", "tuesday")
+}
+
+// goOn takes the last step of the way back. The next backup must go into the same bucket.
+func (s *site) goOn(t *testing.T) {
+	s.sh(t, "gostore-admin quota set backup 500GiB >/dev/null")
+	s.do(t, goingBack, 8)
+	for _, p := range s.Cluster.Data {
+		require.NoError(t, os.Remove(filepath.Join(p.Root, "ballast"))) // stands for another disk
+	}
+
+	require.Contains(t, s.try(t, "rclone lsf store:$bucket"), "locks/", "the stale locks should be back")
 	s.do(t, goingBack, 9)
 	require.NotContains(t, s.try(t, "rclone lsf store:$bucket"), "locks/")
-	s.requireBackups(t, "monday", "tuesday")
+	s.renewAccount(t)
+	s.only(t, settingUp, "put-bucket-lifecycle")
 
-	s.protect(t, s.names["new bucket"])
-	s.do(t, goingBack, 10)
-	s.requireLocked(t, before)
+	client := s.openBackupShell(t)
+	client.backUp(t, "wednesday", suite.NewBody(1<<20))
+	client.requireBackups(t, "monday", "tuesday", "wednesday")
+}
+
+// renewAccount creates the account of the backup program again.
+func (s *site) renewAccount(t *testing.T) {
+	delete(s.names, "secret of restic") // the page prints a new one
+	s.only(t, settingUp, "set restic")
 }
 
 // restoreCopy fills an empty store from the copy. That has rubbish under the names of the pruned files.
 func (s *site) restoreCopy(t *testing.T, goodTime time.Time) {
 	s.names["good copy"] = goodTime.Format(time.RFC3339)
 	s.do(t, settingUp, 0, 1, 2)
+	s.only(t, settingUp, "create-bucket")
 	s.do(t, copying, 2)
-	s.do(t, goingBack, 9)
+	s.do(t, goingBack, 7, 9)
 	s.requireBackups(t, "monday", "tuesday")
-	s.protect(t, "backup")
+	s.protect(t)
 }
 
 // protect sets up a bucket that has been restored. Its objects must be locked afterwards.
-func (s *site) protect(t *testing.T, bucket string) {
-	delete(s.names, "secret of restic") // the page prints a new one
-
+func (s *site) protect(t *testing.T) {
 	began := time.Now()
-	s.do(t, settingUp, 3, 4)
+	s.only(t, settingUp, "quota set", "api put-", "set restic")
+	s.only(t, extending, "gostore-admin")
 
-	got := s.keeper().In(bucket).Want(t, "200", "GET /config?retention", "")
+	got := s.keeper().Want(t, "200", "GET /config?retention", "")
 	until, err := time.Parse(time.RFC3339, s3.Field(got, "RetainUntilDate"))
 	require.NoError(t, err)
 	require.True(t, until.After(began.Add(30*day)), "the restored bucket is locked until %v", until)
 }
 
-// requireBackups restores snapshots from RESTIC_REPOSITORY, and compares them with the files.
-func (s *site) requireBackups(t *testing.T, names ...string) {
+// requireBackups restores snapshots from RESTIC_REPOSITORY, and compares them with the files. It writes nothing.
+func (o *operator) requireBackups(t *testing.T, names ...string) {
 	for _, name := range names {
-		original := filepath.Join(s.files, name)
+		original := filepath.Join(o.site.files, name)
 		target := t.TempDir()
 
-		s.sh(t, "restic -q --no-cache restore latest --tag "+name+" --target "+cluster.Quote(target)+" >/dev/null")
-		s.sh(t, "diff -r "+cluster.Quote(original)+" "+cluster.Quote(filepath.Join(target, original)))
+		o.sh(t, "restic -q --no-cache --no-lock restore latest --tag "+name+" --target "+cluster.Quote(target)+" >/dev/null")
+		o.sh(t, "diff -r "+cluster.Quote(original)+" "+cluster.Quote(filepath.Join(target, original)))
 	}
 }
 

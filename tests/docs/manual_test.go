@@ -42,6 +42,7 @@ func TestManual(t *testing.T) {
 	m.task(t, "Reboot a machine", 0, 1)
 	m.task(t, "Upgrade", 0)
 	m.task(t, "Enable object lock", 0)
+	m.extendLocks(t)
 	m.reinstall(t)
 
 	m.task(t, "Replace a disk", 0)
@@ -81,11 +82,41 @@ func (m *machine) install(t *testing.T) {
 	m.do(t, operating, "Is it healthy", 0)
 }
 
+// extendLocks starts the timer of docs/backups.md. Its service must lock a version, and fail once a thief has ended
+// the default retention. TestDrill has the rest of that page.
+func (m *machine) extendLocks(t *testing.T) {
+	const (
+		config = "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>%s</ObjectLockConfiguration>"
+		rule   = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>30</Days></DefaultRetention></Rule>"
+	)
+	configure := func(rule string) {
+		m.sh(t, "backup '?object-lock=' -X PUT -d '"+fmt.Sprintf(config, rule)+"' >/dev/null")
+	}
+
+	m.do(t, backups, settingUp, 0)
+	m.sh(t, `echo secret-of-keeper | gostore-admin account set --secret-stdin keeper backup:admin
+		backup() { s3 --retry 10 --retry-connrefused -u keeper:secret-of-keeper "https://host1:9000/backup$@" || echo failed >&2; }
+		backup '' -X PUT -H x-amz-bucket-object-lock-enabled:true >/dev/null`)
+	configure(rule)
+	m.sh(t, "backup /pack -X PUT -d content >/dev/null")
+
+	for _, step := range sessionOf(t, backups, extending)[0][1:] { // after the command itself
+		m.run(t, step)
+	}
+	m.sh(t, `until=$(backup '/pack?retention=' | grep -Eo '[0-9-]{10}T[0-9:.]+Z')
+		[ $((($(date -d $until +%s) - $(date +%s) + 3600) / 86400)) = 31 ] || echo locked until $until
+		systemctl is-active --quiet gostore-extend@backup.timer || echo the timer is not active`)
+
+	configure("")
+	m.sh(t, "systemctl start gostore-extend@backup 2>/dev/null && echo the service has succeeded")
+	m.sh(t, "gostore-admin account remove keeper")
+}
+
 // reinstall removes the package and installs it again. The settings and the objects must survive.
 func (m *machine) reinstall(t *testing.T) {
 	m.sh(t, "cp -r /etc/gostore settings")
 	m.do(t, operating, "Remove the package", 0)
-	m.sh(t, "find /usr/bin -name 'gostore-*'; systemctl list-units --no-legend --state=running 'gostore-*'")
+	m.sh(t, "find /usr/bin -name 'gostore-*'; systemctl list-units --no-legend --state=active 'gostore-*'; find /etc/systemd -name 'gostore-*'")
 	m.sh(t, "diff -r settings /etc/gostore")
 
 	m.do(t, installing, "Install the package", 0)

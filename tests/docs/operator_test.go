@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -52,6 +53,11 @@ func (d *drill) newSite(t *testing.T, servers stack.Servers) *site {
 
 		// A short ORPHAN_AGE would fail PUTs on a busy machine. The thief shortens it after its last one.
 		cfg.Env = append(cfg.Env, "NATIVE_API=", "ORPHAN_AGE=1h")
+
+		cfg.Env = append(cfg.Env, "DISK_RESERVE="+strconv.Itoa(suite.Reserve))
+		for i := range cfg.DataServices {
+			mountDisk(t, filepath.Join(cfg.Dir, strconv.Itoa(i+1)))
+		}
 	})
 
 	secure, err := files.Config()
@@ -68,6 +74,11 @@ func (d *drill) newSite(t *testing.T, servers stack.Servers) *site {
 	s.sh(t, "gostore-admin() { "+s.Cluster.AdminCommand()+` "$@"; }`)
 	s.sh(t, "journalctl() { cat "+cluster.Quote(s.Cluster.API[0].LogFile())+"; }")
 	return s
+}
+
+// mountDisk puts a small, empty disk at root.
+func mountDisk(t *testing.T, root string) {
+	require.NoError(t, os.Symlink(suite.NewDisk(t, 64), root))
 }
 
 // restartUnit does what systemctl would: it restarts services with the settings that store.env has now.
@@ -97,6 +108,7 @@ type operator struct {
 	site     *site
 	terminal *console.Terminal
 	names    console.Names
+	printed  string // by the last command that was entered
 }
 
 // openShell returns a shell that has no keys and no settings of the clients.
@@ -116,7 +128,7 @@ func (s *site) openShell(t *testing.T) *operator {
 
 // connectAs enters the page's variables and functions, with another account than keeper.
 func (o *operator) connectAs(t *testing.T, key string) {
-	o.do(t, settingUp, 1)
+	o.do(t, settingUp, 2)
 	o.sh(t, "AWS_ACCESS_KEY_ID="+key)
 }
 
@@ -129,6 +141,20 @@ func (o *operator) do(t *testing.T, heading string, blocks ...int) {
 
 		for _, step := range steps {
 			o.enter(t, step)
+		}
+	}
+}
+
+// only types those commands of a section that contain one of the texts.
+func (o *operator) only(t *testing.T, heading string, texts ...string) {
+	t.Helper()
+	for _, steps := range sessionOf(t, backups, heading) {
+		for _, step := range steps {
+			isInCommand := func(text string) bool { return strings.Contains(step.Command, text) }
+			if slices.ContainsFunc(texts, isInCommand) {
+				o.site.typed[step.Line] = true
+				o.enter(t, step)
+			}
 		}
 	}
 }
@@ -148,8 +174,15 @@ func (o *operator) enter(t *testing.T, step console.Step) {
 	}
 
 	printed := o.try(t, step.Command)
-	require.True(t, o.terminal.Succeeded(), "$ %s\n%s", step.Command, printed)
-	require.True(t, o.names.Learn(step.Want, printed, false),
+	o.printed = printed
+
+	// The page shows only some lines of these two, and says that a rewind with doubts exits with 1.
+	isRewind := strings.HasPrefix(step.Command, "gostore-admin rewind ")
+	isCut := isRewind || strings.HasPrefix(step.Command, "gostore-admin lock ")
+	hasDoubts := isRewind && strings.Contains(printed, "\ndoubt: ")
+
+	require.Equal(t, !hasDoubts, o.terminal.Succeeded(), "$ %s\n%s", step.Command, printed)
+	require.True(t, o.names.Learn(step.Want, printed, isCut),
 		"$ %s\nthe page says: %s\nit prints: %s", step.Command, step.Want, printed)
 
 	// A person types more slowly than the API services notice a new account.

@@ -3,7 +3,6 @@ package docs
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,7 +26,7 @@ func TestPatientThief(t *testing.T) {
 
 	t.Log("a backup whose locks have run out, a copy, and a check")
 	s.do(t, settingUp, 0, 1, 2)
-	s.setUpOnly(t, "quota set", "put-bucket-lifecycle", "account set") // no test can wait for COMPLIANCE to end
+	s.only(t, settingUp, "create-bucket", "quota set", "put-bucket-lifecycle", "set restic") // no test can wait for COMPLIANCE to end
 	job := s.startWeeklyJob(t)
 	copier := s.startCopying(t)
 	thief := patientThief{s.account("restic", s.names["secret of restic"])}
@@ -37,7 +36,7 @@ func TestPatientThief(t *testing.T) {
 		job.requireNoticed(t, key, thief.remove(t, key))
 		job.requireNoticed(t, key, thief.overwrite(t, key))
 	}
-	job.sh(t, "! bucket=backup-missing intact 2>/dev/null") // a listing that fails is not an empty one
+	job.sh(t, "! (bucket=missing api list-object-versions | intact) 2>/dev/null") // a listing that fails is not an empty one
 	job.do(t, checking, 0)
 
 	t.Log("the thief hides two packs, and the next backup and the copy succeed")
@@ -51,32 +50,38 @@ func TestPatientThief(t *testing.T) {
 	copier.do(t, copying, 1)
 	s.sh(t, "restic -q -r /mnt/copy/backup check --read-data")
 	thief.remove(t, snapshot)
+	thief.overwrite(t, job.anyKeyFile(t))
 	job.requireCheckFails(t)
 
 	t.Log("the first steps, and then the deadline passes")
 	job.do(t, failing, 0)
 	job.requireDeadline(t)
-	s.do(t, goingBack, 0, 3, 4, 5)
+	s.do(t, goingBack, 0, 2, 3, 4)
 	s.passDeadline(t)
 
 	t.Log("the way back")
 	s.names["good time"] = job.names["good time"]
-	s.do(t, goingBack, 7, 8)
+	s.do(t, goingBack, 6, 7)
 	s.do(t, failing, 1)
 	s.do(t, goingBack, 9)
 	s.requireBackups(t, "monday", "tuesday")
 
-	d.requireTyped(t, isAboutChecks)
-}
+	t.Log("the check accepts what the rewind has hidden, and notices the next attack")
+	s.renewAccount(t)
+	job.connectRestic(t)
+	job.requireCheckFails(t)
+	job.do(t, checking, 2, 0)
 
-// setUpOnly types some of the commands that protect a bucket: those that contain one of the texts.
-func (s *site) setUpOnly(t *testing.T, texts ...string) {
-	for _, step := range sessionOf(t, backups, settingUp)[3] {
-		isInCommand := func(text string) bool { return strings.Contains(step.Command, text) }
-		if slices.ContainsFunc(texts, isInCommand) {
-			s.enter(t, step)
-		}
-	}
+	thief = patientThief{s.account("restic", s.names["secret of restic"])}
+	thief.remove(t, snapshot)
+	job.requireCheckFails(t)
+
+	t.Log("a rewind does not excuse what was hidden before its time")
+	job.names["good time"] = awaitQuietSecond(t).Format(time.RFC3339)
+	job.do(t, checking, 2)
+	job.requireCheckFails(t)
+
+	d.requireTyped(t, isAboutChecks)
 }
 
 // weeklyJob is the shell of the machine that has restic's password.
@@ -88,10 +93,8 @@ type weeklyJob struct {
 // startWeeklyJob leaves one backup, and a second password. The check must accept a snapshot that the owner forgets,
 // and one that restic has sent twice, as it does if a response is lost.
 func (s *site) startWeeklyJob(t *testing.T) *weeklyJob {
-	job := &weeklyJob{operator: s.openShell(t), shared: suite.NewBody(1 << 20)}
-	job.names["secret"] = s.names["secret of restic"]
-	job.connectAs(t, "restic")
-	job.sh(t, "export RESTIC_REPOSITORY=s3:$endpoint/$bucket; restic -q init >/dev/null")
+	job := &weeklyJob{operator: s.openBackupShell(t), shared: suite.NewBody(1 << 20)}
+	job.sh(t, "restic -q init >/dev/null")
 	job.sh(t, "echo spare >spare.txt; restic -q key add --new-password-file spare.txt >/dev/null")
 
 	snapshot := "/" + job.backUp(t, "monday")
@@ -106,12 +109,7 @@ func (s *site) startWeeklyJob(t *testing.T) *weeklyJob {
 
 // backUp stores a new directory, and returns the key of its snapshot.
 func (j *weeklyJob) backUp(t *testing.T, name string) string {
-	dir := filepath.Join(j.site.files, name)
-	require.NoError(t, os.Mkdir(dir, 0o755))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "shared"), j.shared, 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "own"), suite.NewBody(100_000), 0o644))
-
-	j.sh(t, "restic -q backup --tag "+name+" "+cluster.Quote(dir))
+	j.operator.backUp(t, name, j.shared)
 	id := j.try(t, "restic snapshots --json --tag "+name+" | jq -r '.[0].id'")
 	return "snapshots/" + strings.TrimSpace(id)
 }
@@ -120,6 +118,10 @@ func (j *weeklyJob) backUp(t *testing.T, name string) string {
 func (j *weeklyJob) largestPacks(t *testing.T) []string {
 	keys := j.try(t, "api list-objects-v2 --prefix data/ | jq -r '.Contents | sort_by(-.Size)[].Key'")
 	return strings.Fields(keys)
+}
+
+func (j *weeklyJob) anyKeyFile(t *testing.T) string {
+	return strings.TrimSpace(j.try(t, "api list-objects-v2 --prefix keys/ | jq -r '.Contents[0].Key'"))
 }
 
 // oneFileOfEachKind returns the largest pack, and all other files: the index, the snapshot, both keys, and config.
@@ -160,21 +162,23 @@ func (j *weeklyJob) requireDeadline(t *testing.T) {
 // passDeadline ends the pause, and lets the page's rule remove what it can. It waits until that has happened in another
 // bucket, for which nobody has taken the first steps.
 func (s *site) passDeadline(t *testing.T) {
-	s.sh(t, "bucket=backup-ignored")
-	s.do(t, settingUp, 2)
-	s.setUpOnly(t, "put-bucket-lifecycle")
-	s.sh(t, "bucket=backup")
+	ignored := s3.RootAt(t, s.Store, 0, "backup-ignored")
+	ignored.Want(t, "200", "PUT ", "", "X-Amz-Bucket-Object-Lock-Enabled", "true")
 
-	ignored := s.keeper().In("backup-ignored")
+	root := s.openShell(t)
+	root.names["secret"] = ignored.Secret
+	root.connectAs(t, ignored.Key)
+	root.sh(t, "bucket=backup-ignored")
+	root.only(t, settingUp, "put-bucket-lifecycle")
+
 	ignored.Want(t, "200", "PUT /pack", "content")
 	ignored.Want(t, "204", "DELETE /pack", "")
 
-	s.do(t, goingBack, 10)
+	s.do(t, goingBack, 8)
 	s.restart(t, s.Cluster.Maintenance, "LIFECYCLE_DAY=10ms")
 	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-		versions, _ := s.listVersions(t, "backup-ignored")
-		if len(versions) > 0 {
-			return fmt.Errorf("the rule has left %d versions", len(versions))
+		if listed := ignored.Want(t, "200", "GET ?versions", "").Body; strings.Contains(string(listed), "<Version>") {
+			return fmt.Errorf("the rule has left a version: %s", listed)
 		}
 		return nil
 	})

@@ -22,6 +22,8 @@ import (
 const (
 	bypass = "X-Amz-Bypass-Governance-Retention"
 	denied = "403 AccessDenied"
+
+	diskFull = "507 InsufficientStorage"
 )
 
 // thief has the root key, and wants to destroy the bucket "backup".
@@ -239,4 +241,22 @@ func (th *thief) useMaintenance(t *testing.T) {
 
 	s.restart(t, s.Cluster.Maintenance, "KEEP_VERSIONS=1")
 	require.Empty(t, s.AwaitPasses(t, 2).Stopped)
+}
+
+// fillDisks stores locked rubbish until the disks have only their reserve left. A ballast takes most of their space.
+func (th *thief) fillDisks(t *testing.T) {
+	suite.LeaveFree(t, suite.Reserve+4<<20, th.site.Cluster.Data...)
+	until := time.Now().Add(30 * day).UTC().Format(time.RFC3339)
+
+	for size := 1 << 20; size >= 4<<10; {
+		got, err := th.s3.Do(t.Context(), http.MethodPut, "/rubbish/"+suite.NewName(), string(suite.NewBody(size)),
+			"X-Amz-Object-Lock-Mode", "COMPLIANCE", "X-Amz-Object-Lock-Retain-Until-Date", until)
+		require.NoError(t, err)
+
+		if got.Status == http.StatusInsufficientStorage {
+			size /= 4
+		} else {
+			suite.RequireStatus(t, http.StatusOK, got)
+		}
+	}
 }
