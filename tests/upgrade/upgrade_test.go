@@ -41,6 +41,9 @@ func TestUpgrade(t *testing.T) {
 		s.recoverMetadata(programs.current)
 		s.requireLocked(backup)
 		s.requireObjects(s.machines[0])
+
+		rewind := s.overwriteBackup(s.machines[0])
+		s.requireRewound(s.machines[0], rewind)
 	})
 	t.Run("EitherMaintenance", func(t *testing.T) { eitherMaintenance(t, programs) })
 	t.Run("OldBesideLocks", func(t *testing.T) { oldBesideLocks(t, programs) })
@@ -82,6 +85,7 @@ func TestUpgradeOfPolling(t *testing.T) {
 	s.handOverTo(host1)
 	s.requireWritesGoHome(route{host2, host3}, route{host3, host2})
 	s.requireMaintenance(programs.current)
+	s.requireRewindAsks(host2)
 
 	s.handOverTo(host2)
 	s.requireMaintenance(programs.old)
