@@ -30,6 +30,9 @@ const timeout = 90 * time.Second
 // recovery is how long the effects of a cut may last after its end.
 const recovery = 10 * time.Second
 
+// noBroker is the reason that an API service gives while it has no connection to the broker.
+const noBroker = "the message broker cannot be reached"
+
 // TestPartitions runs each service on its own machine, and unplugs one after the other while clients write.
 func TestPartitions(t *testing.T) {
 	ci.Only(t)
@@ -104,8 +107,8 @@ func (s *machines) apiServiceIsCut(t *testing.T) {
 	s.requireService(t, s.apis...)
 }
 
-// brokerIsCut unplugs the broker. Requests may still succeed in the first seconds. Those that fail must get 503,
-// and never "not found" for an existing object. Soon after the end, everything must work again.
+// brokerIsCut unplugs the broker. The API services must notice that, and refuse PUTs with 503. They must not take
+// the silent data services for dead, so GETs go on. Soon after the end, everything must work again.
 func (s *machines) brokerIsCut(t *testing.T) {
 	name, err := s.put(t, s.apis[0], 50<<10)
 	require.NoError(t, err)
@@ -113,17 +116,16 @@ func (s *machines) brokerIsCut(t *testing.T) {
 	t.Cleanup(func() { _ = s.wires.heal("broker") }) // in case the test fails
 	for _, api := range s.apis {
 		suite.Eventually(t, recovery, func() error {
-			err := s.get(t, api, name)
-			switch {
-			case err == nil:
-				return fmt.Errorf("it has not been noticed")
-			case strings.Contains(err.Error(), "503 Service Unavailable: no data service is alive"):
-				return err // at first, only the data services' heartbeats are missing
+			require.NoError(t, s.get(t, api, name))
+
+			err := s.healthy(t, api)
+			if err == nil || !strings.Contains(err.Error(), noBroker) {
+				return fmt.Errorf("it has not been noticed: /healthz gives %v", err)
 			}
-			requireRefused(t, err)
 			return nil
 		})
 		requireRefused(t, s.healthy(t, api))
+		require.NoError(t, s.get(t, api, name))
 		_, err := s.put(t, api, 2<<20)
 		requireRefused(t, err)
 	}
@@ -137,7 +139,7 @@ func (s *machines) brokerIsCut(t *testing.T) {
 func requireRefused(t *testing.T, err error) {
 	t.Helper()
 	require.ErrorContains(t, err, "503 Service Unavailable: ")
-	require.ErrorContains(t, err, "the message broker cannot be reached")
+	require.ErrorContains(t, err, noBroker)
 }
 
 // machines is a store with one machine for each service.
