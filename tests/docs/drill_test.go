@@ -43,7 +43,7 @@ func TestDrill(t *testing.T) {
 	first := d.newSite(t, servers)
 
 	t.Log("two backups, and a copy")
-	first.do(t, settingUp, 0, 1, 2, 3)
+	first.do(t, settingUp, 0, 1, 2, 3, 4)
 	first.backUpTwice(t)
 	copier := first.startCopying(t)
 	locked := first.readVersions(t, "backup")
