@@ -50,7 +50,8 @@ func rewindBringsBack(t *testing.T, s *suite.Store) {
 		"revived": "hide", "new": "hide",
 	}
 	require.Equal(t, want, b.rewind(good, "--dry-run").actions())
-	run(t, s, yes(`(?s)dry run.*brought back: +5 .5.0 MiB., such as "deleted", "empty"`), b.rewindArgs(good, "--dry-run")...)
+	preview := yes(`(?s)dry run.*brought back: +5 .5.0 MiB., such as "deleted", "empty"`)
+	run(t, s, preview, b.rewindArgs(good, "--dry-run")...)
 	require.Equal(t, map[string]string{"retagged": "restore", "revived": "hide"},
 		b.rewind(good, "--dry-run", "--prefix", "re").actions())
 	require.Equal(t, versions, b.versions(), "a dry run has added versions")
@@ -312,7 +313,9 @@ func rewindIsInterrupted(t *testing.T, s *suite.Store) {
 	require.NotContains(t, first.actions(), "c", "a failure of the store is not a doubt")
 
 	var isKilled atomic.Bool
-	await, release := s3.Hold(t, set, func(r *http.Request, body string) bool { return adds("c")(r, body) && !isKilled.Load() })
+	await, release := s3.Hold(t, set, func(r *http.Request, body string) bool {
+		return adds("c")(r, body) && !isKilled.Load()
+	})
 	command := b.start(nil, b.rewindArgs(good))
 	await()
 	command.Kill()

@@ -95,7 +95,10 @@ func (m *machine) extendLocks(t *testing.T) {
 
 	m.do(t, backups, settingUp, 0)
 	m.sh(t, `echo secret-of-keeper | gostore-admin account set --secret-stdin keeper backup:admin
-		backup() { s3 --retry 10 --retry-connrefused -u keeper:secret-of-keeper "https://host1:9000/backup$@" || echo failed >&2; }
+		backup() {
+			s3 --retry 10 --retry-connrefused -u keeper:secret-of-keeper "https://host1:9000/backup$@" ||
+				echo failed >&2
+		}
 		backup '' -X PUT -H x-amz-bucket-object-lock-enabled:true >/dev/null`)
 	configure(rule)
 	m.sh(t, "backup /pack -X PUT -d content >/dev/null")
@@ -116,7 +119,8 @@ func (m *machine) extendLocks(t *testing.T) {
 func (m *machine) reinstall(t *testing.T) {
 	m.sh(t, "cp -r /etc/gostore settings")
 	m.do(t, operating, "Remove the package", 0)
-	m.sh(t, "find /usr/bin -name 'gostore-*'; systemctl list-units --no-legend --state=active 'gostore-*'; find /etc/systemd -name 'gostore-*'")
+	m.sh(t, `find /usr/bin /etc/systemd -name 'gostore-*'
+		systemctl list-units --no-legend --state=active 'gostore-*'`)
 	m.sh(t, "diff -r settings /etc/gostore")
 
 	m.do(t, installing, "Install the package", 0)

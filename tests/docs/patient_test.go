@@ -26,7 +26,8 @@ func TestPatientThief(t *testing.T) {
 
 	t.Log("a backup whose locks have run out, a copy, and a check")
 	s.do(t, settingUp, 0, 1, 2)
-	s.only(t, settingUp, "create-bucket", "quota set", "put-bucket-lifecycle", "set restic") // no test can wait for COMPLIANCE to end
+	// No test can wait for COMPLIANCE to end.
+	s.only(t, settingUp, "create-bucket", "quota set", "put-bucket-lifecycle", "set restic")
 	job := s.startWeeklyJob(t)
 	copier := s.startCopying(t)
 	thief := patientThief{s.account("restic", s.names["secret of restic"])}
@@ -36,7 +37,8 @@ func TestPatientThief(t *testing.T) {
 		job.requireNoticed(t, key, thief.remove(t, key))
 		job.requireNoticed(t, key, thief.overwrite(t, key))
 	}
-	job.sh(t, "! (bucket=missing api list-object-versions | intact) 2>/dev/null") // a listing that fails is not an empty one
+	// A listing that fails is not an empty one.
+	job.sh(t, "! (bucket=missing api list-object-versions | intact) 2>/dev/null")
 	job.do(t, checking, 0)
 
 	t.Log("the thief hides two packs, and the next backup and the copy succeed")

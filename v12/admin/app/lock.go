@@ -1,7 +1,6 @@
 package app
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -134,9 +133,13 @@ func (e *extending) run(cmd *cobra.Command, args []string) error {
 	e.result.Warnings = e.findWarnings(name, bucket)
 
 	printErr := list.end(e.result, e.describeResult()...)
-	if err := cmp.Or(runErr, printErr); err != nil {
-		return err
+	if runErr != nil {
+		return runErr
 	}
+	if printErr != nil {
+		return printErr
+	}
+
 	if e.result.Problems > 0 || len(e.result.Warnings) > 0 {
 		return errNo
 	}

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,7 +157,10 @@ func (r *rewinding) takeSteps(ctx context.Context, found survey) error {
 
 		numDone += len(taken)
 		r.progress("keys done: %d of %d", numDone, found.keys)
-		return cmp.Or(takeErr, recordErr)
+		if takeErr != nil {
+			return takeErr
+		}
+		return recordErr
 	})
 
 	var warnings []string
@@ -171,9 +173,13 @@ func (r *rewinding) takeSteps(ctx context.Context, found survey) error {
 	r.result.Warnings = append(r.result.Warnings, warnings...)
 
 	printErr := list.end(r.result, append(r.describeResult(), asWarnings(warnings)...)...)
-	if err := cmp.Or(runErr, printErr); err != nil {
-		return err
+	if runErr != nil {
+		return runErr
 	}
+	if printErr != nil {
+		return printErr
+	}
+
 	if r.result.Doubts > 0 {
 		return errNo
 	}

@@ -3,7 +3,6 @@
 package extend
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,7 +119,10 @@ func (e *Extension) lockBatch(ctx context.Context, batch []Result, report func([
 
 	isUnknown := func(result Result) bool { return result.Action == "" }
 	reportErr := report(slices.DeleteFunc(batch, isUnknown))
-	return cmp.Or(err, reportErr)
+	if err != nil {
+		return err
+	}
+	return reportErr
 }
 
 // lock extends the retention of one version.

@@ -1,7 +1,6 @@
 package rewind
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -150,10 +149,17 @@ func (r *Rewind) readTags(ctx context.Context, batch []History) error {
 	}
 
 	for i, history := range histories {
-		old, current := tagged[2*i], tagged[2*i+1]
+		old := tagged[2*i]
+		current := tagged[2*i+1]
 		history.Old = withTags(history.Old, old.Tags)
 		history.Current = withTags(history.Current, current.Tags)
-		history.problem = cmp.Or(history.problem, old.Err, current.Err)
+
+		if history.problem == nil {
+			history.problem = old.Err
+		}
+		if history.problem == nil {
+			history.problem = current.Err
+		}
 	}
 	return nil
 }
