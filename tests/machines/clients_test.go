@@ -65,12 +65,25 @@ func (c *clients) keepSending(ctx context.Context, m machine) {
 		}
 
 		r := request{machine: m, method: methods[i%len(methods)], name: c.names[rand.N(numObjects)]}
-		c.running.Go(func() { c.send(context.WithoutCancel(ctx), r) })
+		c.running.Go(func() { c.sendAndReadBack(context.WithoutCancel(ctx), r) })
 	}
 }
 
-// send sends a request, and adds it to the history with its result.
-func (c *clients) send(ctx context.Context, r request) {
+// sendAndReadBack sends a request. If that is a successful write, the other machines are asked for the
+// object immediately, because one that is cut off can be stale only for a moment.
+func (c *clients) sendAndReadBack(ctx context.Context, r request) {
+	r = c.send(ctx, r)
+	if r.isRead() || r.failed() {
+		return
+	}
+
+	for _, m := range r.machine.others() {
+		c.running.Go(func() { c.send(ctx, request{machine: m, method: http.MethodGet, name: r.name}) })
+	}
+}
+
+// send sends a request, adds it to the history with its result, and returns that.
+func (c *clients) send(ctx context.Context, r request) request {
 	var body []byte
 	if r.method == http.MethodPut {
 		body = newBody()
@@ -95,6 +108,7 @@ func (c *clients) send(ctx context.Context, r request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.finished = append(c.finished, r)
+	return r
 }
 
 // newBody returns unique content. Some of it is too large for the shortcuts of small objects.

@@ -104,7 +104,7 @@ func (h history) logFailures(t *testing.T) {
 }
 
 // check returns an error unless the requests for an object are linearizable, and have created the
-// versions that it has in the end. Only a read within staleLimit after partitioned may be stale.
+// versions that it has in the end. It leaves out the reads that are excused.
 func (h history) check(name string, versions []version, partitioned time.Time) error {
 	h = h.where(func(r request) bool { return r.name == name })
 
@@ -142,15 +142,41 @@ func (r request) hadNoEffect(versions []version) bool {
 	return r.method == http.MethodGet || !isStored
 }
 
-// isExcused reports whether r is a read at the start of a partition. Even that must return 404, or
-// content that a client has sent.
+// isExcused reports whether r is a read at the start of a partition that has seen a write before its
+// acknowledgement. Elasticsearch shows such a write on one copy first, and may discard it.
 func (h history) isExcused(r request, partitioned time.Time) bool {
-	isAtStart := r.ended.After(partitioned) && r.began.Before(partitioned.Add(staleLimit))
+	isAtStart := r.ended.After(partitioned) && r.began.Before(partitioned.Add(uncertainTime))
 	if !r.isRead() || !isAtStart {
 		return false
 	}
-	wasSent := slices.ContainsFunc(h, func(put request) bool { return put.method == http.MethodPut && put.hash == r.hash })
-	return wasSent || r.status == http.StatusNotFound
+
+	isSource := func(write request) bool {
+		isPending := write.began.Before(r.ended) && !write.isAcknowledgedBy(r.began)
+		return isPending && r.shows(write) && !h.hasReplaced(write, r)
+	}
+	return slices.ContainsFunc(h, isSource)
+}
+
+// isAcknowledgedBy reports whether r is a write that had succeeded by a time.
+func (r request) isAcknowledgedBy(moment time.Time) bool {
+	return !r.isRead() && !r.failed() && r.ended.Before(moment)
+}
+
+// shows reports whether the read r has returned the result of a write.
+func (r request) shows(write request) bool {
+	if r.status == http.StatusNotFound {
+		return write.method == http.MethodDelete && !write.isRead()
+	}
+	return write.method == http.MethodPut && write.hash == r.hash
+}
+
+// hasReplaced reports whether a later write than seen was acknowledged before a read of seen began.
+func (h history) hasReplaced(seen, read request) bool {
+	return slices.ContainsFunc(h, func(write request) bool {
+		hasLaterNumber := read.version > 0 && write.version >= read.version
+		isLater := hasLaterNumber || write.began.After(seen.ended)
+		return isLater && write.isAcknowledgedBy(read.began)
+	})
 }
 
 // apply is the specification of an object. It reports whether r is correct when the first n versions
@@ -208,12 +234,20 @@ func TestCheck(t *testing.T) {
 		"lost PUT":                   {nil, nil, false},
 		"lost DELETE":                {history{at(1, deleted)}, []version{a}, false},
 		"stale before the partition": {history{at(-1, notFound)}, []version{a}, false},
-		"stale at its start":         {history{at(4, notFound)}, []version{a}, true},
+		"stale at its start":         {history{at(4, notFound)}, []version{a}, false},
 		"stale later":                {history{at(6, notFound)}, []version{a}, false},
 		"wrong bytes at its start":   {history{at(1, readB)}, []version{a}, false},
 		"deleted object is served":   {history{at(1, deleted), at(6, read)}, []version{a, marker}, false},
 		"discarded PUT is served":    {history{at(1, failedPut), at(6, readB)}, []version{a}, false},
 		"failures without effect":    {history{at(1, failedPut), at(2, failedDelete), at(6, read)}, []version{a}, true},
+		"deleted one at its start":   {history{at(1, deleted), at(2, read)}, []version{a, marker}, false},
+		"discarded PUT at its start": {history{at(1, failedPut), at(2, readB), at(3, read)}, []version{a}, true},
+		"discarded DELETE at its start": {
+			history{at(1, failedDelete), at(2, notFound), at(3, read)}, []version{a}, true,
+		},
+		"discarded PUT after an acknowledged write": {
+			history{at(1, failedPut), at(2, deleted), at(3, readB)}, []version{a, marker}, false,
+		},
 		"failure with a late effect": {
 			history{at(1, failedDelete), at(6, read), at(7, notFound)}, []version{a, marker}, true,
 		},

@@ -19,10 +19,10 @@ import (
 const (
 	// timeout limits each wait. It is far above the times on an idle machine, which are only printed.
 	timeout = 3 * time.Minute
-	// staleLimit is how long after the start of a partition a read may be stale: see
-	// docs/reference/12-operations.md.
-	staleLimit = 5 * time.Second
-	// minPartition leaves time for stale reads after staleLimit, and for heartbeats to expire.
+	// uncertainTime is how long after the start of a partition a read may see a write that is not
+	// acknowledged, although a later read does not.
+	uncertainTime = 5 * time.Second
+	// minPartition leaves time for stale reads after uncertainTime, and for heartbeats to expire.
 	minPartition = 20 * time.Second
 )
 
