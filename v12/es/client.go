@@ -136,8 +136,8 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		return nil, err
 	}
 
-	regular := &transport{next: cluster, counts: stats.Elasticsearch()}
-	slow := &transport{next: cluster.WithoutTimeout(), counts: stats.Elasticsearch()}
+	regular := &transport{next: cluster, cluster: cluster, counts: stats.Elasticsearch()}
+	slow := &transport{next: cluster.WithoutTimeout(), cluster: cluster, counts: stats.Elasticsearch()}
 
 	httpClient := &http.Client{
 		Transport: regular,
@@ -255,10 +255,12 @@ func newBaseTransport(cfg Config, timeout time.Duration) *http.Transport {
 }
 
 // transport counts requests, and marks each with the ID of the request that the service is serving.
+// It holds back the response to a write until that is visible to all programs.
 type transport struct {
-	next   http.RoundTripper
-	counts metrics.Elasticsearch
-	admit  func(*http.Request) error // a request that it refuses is not sent
+	next    http.RoundTripper
+	cluster *nodes.Transport
+	counts  metrics.Elasticsearch
+	admit   func(*http.Request) error // a request that it refuses is not sent
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -283,5 +285,13 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 
 	t.counts.Answered(response.StatusCode)
+	if isRead(r) {
+		return response, nil
+	}
+
+	if err := t.cluster.Acknowledge(r.Context(), response); err != nil {
+		_ = response.Body.Close() // only read
+		return nil, err
+	}
 	return response, nil
 }

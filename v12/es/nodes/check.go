@@ -44,6 +44,7 @@ type result struct {
 	began   time.Time
 	err     error
 	expires time.Time
+	members int    // nodes in the cluster, according to the master
 	cluster string // the cluster's UUID, if the list has several nodes
 }
 
@@ -66,13 +67,13 @@ func (t *Transport) check(ctx context.Context, n *node) result {
 	}
 	if health.Nodes == 1 {
 		// No other node can go on without this one, so even a slow response counts in full.
-		return result{began: began, expires: time.Now().Add(trustPeriod), cluster: cluster}
+		return result{began: began, expires: time.Now().Add(trustPeriod), members: 1, cluster: cluster}
 	}
 
 	if err := t.checkMajority(ctx, n, health.Nodes); err != nil {
 		return result{began: began, err: err}
 	}
-	return result{began: began, expires: began.Add(trustPeriod), cluster: cluster}
+	return result{began: began, expires: began.Add(trustPeriod), members: health.Nodes, cluster: cluster}
 }
 
 // checkMajority is needed because a master that is cut off remains one for some seconds. It cannot

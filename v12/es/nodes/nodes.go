@@ -23,7 +23,7 @@ const (
 	checkInterval = time.Second
 	checkTimeout  = 5 * time.Second // also how long a request waits for a usable node
 
-	// trustPeriod is how long a check counts. It limits how long reads can be stale.
+	// trustPeriod is how long a check counts. Writes wait that long after the loss of a node.
 	trustPeriod = 3 * time.Second
 )
 
@@ -37,6 +37,7 @@ type Transport struct {
 	watchers *service.Group
 	log      *slog.Logger
 	checked  fresh.Signal // after each check of any node
+	losses   losses
 
 	mu          sync.Mutex
 	lastRequest time.Time

@@ -29,6 +29,7 @@ type fault struct {
 	removed     int           // nodes that the master no longer counts
 	delay       time.Duration // of the master's response
 	cluster     string
+	state       string // ID of the cluster's state
 }
 
 // network connects to fake nodes in memory, so that the tests need no real time.
@@ -95,7 +96,7 @@ func (f fault) serve(ctx context.Context, conn net.Conn) {
 	case votersPath:
 		text = fmt.Sprintf(`{"_nodes":{"total":3,"successful":%d}}`, 3-f.unreachable)
 	case statePath:
-		text = fmt.Sprintf(`{"cluster_uuid":%q}`, cmp.Or(f.cluster, "ours"))
+		text = fmt.Sprintf(`{"cluster_uuid":%q,"state_uuid":%q}`, cmp.Or(f.cluster, "ours"), f.state)
 	default:
 		body, err := io.ReadAll(r.Body)
 		if err != nil || f.hangsUp {

@@ -138,6 +138,9 @@ func (t *Transport) watch(ctx context.Context, n *node) {
 		default:
 		}
 
+		if latest.err == nil {
+			t.losses.noteMembers(latest.members)
+		}
 		previous := t.record(n, latest)
 		t.logChange(n, previous, latest)
 	}
