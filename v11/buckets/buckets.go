@@ -34,6 +34,9 @@ func (b Bucket) Is(other Bucket) bool { return b.Exists() && b.ID == other.ID }
 // time.
 const MaxAge = time.Second
 
+// AwaitCaches returns when no program uses settings any longer that were replaced before the call.
+func AwaitCaches() { time.Sleep(MaxAge) }
+
 // Store reads and changes buckets and their versions. It caches the one Elasticsearch document that
 // contains the settings of all buckets, and fetches it again only when it has changed.
 type Store struct {

@@ -40,6 +40,10 @@ type Bucket struct {
 // Exists reports whether b is not the zero value.
 func (b Bucket) Exists() bool { return !b.Created.IsZero() }
 
+// IsPublic reports whether a client without an account may read something in b. That is all that a
+// policy can allow.
+func (b Bucket) IsPublic() bool { return b.Public || b.Policy != "" }
+
 // Is reports whether b exists and is the same bucket as other, even if its settings have changed.
 func (b Bucket) Is(other Bucket) bool { return b.Exists() && b.ID == other.ID }
 
@@ -49,6 +53,9 @@ const DocumentID = "buckets"
 // MaxAge is how long an API service caches the buckets. Other API services see a change within this
 // time.
 const MaxAge = time.Second
+
+// AwaitCaches returns when no program uses settings any longer that were replaced before the call.
+func AwaitCaches() { time.Sleep(MaxAge) }
 
 // Store reads and changes buckets and their versions. It caches the one Elasticsearch document that
 // contains the settings of all buckets, and fetches it again only when it has changed.
@@ -98,13 +105,15 @@ func (s *Store) Cached(ctx context.Context, name string) (Bucket, error) {
 	return s.Current(ctx, name)
 }
 
-// lookUp returns a bucket from the cache, and whether the cache may still be used.
+// lookUp returns a bucket from the cache, and whether that may still be used. One that is being
+// deleted may not: the next bucket with its name can appear at any moment.
 func (s *Store) lookUp(name string) (bucket Bucket, isFresh bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	isFresh = time.Since(s.cachedAt) < MaxAge && s.cachedAt.After(s.changedAt)
-	return s.cache.buckets[name], isFresh
+	bucket = s.cache.buckets[name]
+	isCurrent := time.Since(s.cachedAt) < MaxAge && s.cachedAt.After(s.changedAt)
+	return bucket, isCurrent && bucket.Deleting == ""
 }
 
 // read brings the cache up to date, and returns it.

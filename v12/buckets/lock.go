@@ -23,7 +23,7 @@ type Defaults struct {
 // Apply gives a version that is about to be created the default retention of its bucket, unless it
 // has its own. It may change version.Headers in place.
 //
-// It uses the cache. So a request that changes a default must wait MaxAge before it succeeds. Apply
+// It uses the cache. So a request that changes a default must call AwaitCaches. Apply
 // returns the bucket that it has looked up, if any, for Confirm.
 func (d Defaults) Apply(ctx context.Context, version *es.Metadata) (Bucket, error) {
 	own := version.Lock()

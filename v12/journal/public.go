@@ -70,7 +70,7 @@ func (r *Recovery) reviewBuckets(ctx context.Context, store *buckets.Store, all 
 func (r *Recovery) makePrivate(all map[string]buckets.Bucket) (private, public []Access) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		bucket := all[name]
-		if !isPublic(bucket) {
+		if !bucket.IsPublic() {
 			continue
 		}
 
@@ -111,15 +111,9 @@ func loadWithheld(ctx context.Context, index *es.Client, all map[string]buckets.
 
 	isObsolete := func(access Access) bool {
 		bucket := all[access.Bucket]
-		return bucket.ID != access.ID || isPublic(bucket)
+		return bucket.ID != access.ID || bucket.IsPublic()
 	}
 	return slices.DeleteFunc(saved.Private, isObsolete), nil
-}
-
-// isPublic reports whether a client without an account may read something in a bucket. That is all
-// that a policy can allow.
-func isPublic(bucket buckets.Bucket) bool {
-	return bucket.Public || bucket.Policy != ""
 }
 
 // withLifecycle returns the names of the buckets that have lifecycle rules. A lost change may have

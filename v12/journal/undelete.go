@@ -171,7 +171,7 @@ func (u *undeletion) conflictWith(bucket buckets.Bucket, version es.Metadata) st
 		return ""
 	case !buckets.IsNative(version) && version.Added != 0:
 		return "a newer bucket has the name of its bucket"
-	case isPublic(bucket) && !u.options.KeepPublic:
+	case bucket.IsPublic() && !u.options.KeepPublic:
 		// A native version may be older than its own bucket, and one without a time seems so.
 		return "its bucket is public, and may be newer: add --keep-public to publish it"
 	}

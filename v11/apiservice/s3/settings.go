@@ -36,7 +36,13 @@ func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
 		return refuse("MalformedXML", "the status must be Enabled or Suspended")
 	}
 
-	return s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Versioning = wanted.Status })
+	err := s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Versioning = wanted.Status })
+	if err != nil {
+		return err
+	}
+
+	buckets.AwaitCaches() // or another API service could still destroy old versions
+	return nil
 }
 
 // The access control lists (ACLs) that the store supports.

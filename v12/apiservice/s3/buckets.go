@@ -35,6 +35,7 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 		if err := s.requireLockFormat(r); err != nil {
 			return err
 		}
+		defer s.awaitCaches() // they may have an earlier bucket with this name, without versioning
 	}
 
 	var wanted createBucketBody
@@ -97,6 +98,17 @@ func (s *Service) addBucket(r *request, tags []buckets.Tag, withLock bool) error
 	})
 }
 
+// changeEverywhere is like editBucket, and returns when the change holds on all API services. It also
+// waits if edit changes nothing, because the request may repeat one that has failed after its write.
+func (s *Service) changeEverywhere(r *request, edit func(*buckets.Bucket) error) error {
+	if err := s.editBucket(r, edit); err != nil {
+		return err
+	}
+
+	s.awaitCaches()
+	return nil
+}
+
 // changeBucket changes the settings of the request's bucket. After a conflict with another request,
 // it calls change again.
 func (s *Service) changeBucket(r *request, change func(*buckets.Bucket)) error {
@@ -142,8 +154,17 @@ func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	if err := s.checkBucketEmpty(r); err != nil {
+	err = s.checkBucketEmpty(r)
+	if hasCode(err, "BucketNotEmpty") {
+		// Clear the mark, which keeps the bucket out of the caches. If that fails, the next PUT does it.
+		_, _ = s.buckets.Keep(r.Context(), r.bucket, r.settings)
+	}
+	if err != nil {
 		return err
+	}
+
+	if r.settings.IsPublic() || r.settings.ObjectLock {
+		s.awaitCaches() // until all have the mark, so that the next bucket inherits nothing
 	}
 	if err := s.removeMarkedBucket(r, mark); err != nil {
 		return err
@@ -153,10 +174,6 @@ func (s *Service) deleteBucket(w http.ResponseWriter, r *request) error {
 	// rules.
 	if err := buckets.EndRules(r.Context(), s.buckets.LifecycleOf(r.bucket, r.settings)); err != nil {
 		httpd.AddLogField(w, "rulesError", err.Error())
-	}
-
-	if r.settings.ObjectLock {
-		awaitCaches()
 	}
 
 	w.WriteHeader(http.StatusNoContent)

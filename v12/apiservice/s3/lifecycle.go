@@ -84,6 +84,7 @@ func (s *Service) storeLifecycle(r *request, lifecycle buckets.Lifecycle) error 
 		return err
 	}
 	if current.Is(r.settings) {
+		s.awaitCaches() // maintenance may be applying the old rules
 		return nil
 	}
 
@@ -98,6 +99,7 @@ func (s *Service) deleteLifecycle(w http.ResponseWriter, r *request) error {
 	if err := document.Overwrite(r.Context(), buckets.Lifecycle{}); err != nil {
 		return err
 	}
+	s.awaitCaches() // maintenance may be applying the old rules
 
 	w.WriteHeader(http.StatusNoContent)
 	return nil

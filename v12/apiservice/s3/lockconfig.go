@@ -63,7 +63,7 @@ func (s *Service) putLockConfig(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	err = s.editBucket(r, func(bucket *buckets.Bucket) error {
+	return s.changeEverywhere(r, func(bucket *buckets.Bucket) error {
 		if bucket.Versioning != "Enabled" {
 			return refuse("InvalidBucketState", "object lock needs versioning: enable that first")
 		}
@@ -72,16 +72,7 @@ func (s *Service) putLockConfig(w http.ResponseWriter, r *request) error {
 		bucket.DefaultRetention = wanted
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-
-	awaitCaches()
-	return nil
 }
-
-// awaitCaches waits until no API service gives new versions the default that a bucket had before.
-func awaitCaches() { time.Sleep(buckets.MaxAge) }
 
 // parseDefault returns the default retention in the rules of a configuration, or the zero value if
 // there are none.

@@ -4,7 +4,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/minio/minio-go/v7/pkg/signer"
 	"github.com/stretchr/testify/assert"
@@ -64,9 +63,8 @@ func TestLockConfiguration(t *testing.T) {
 	bucket := store.newBucket("photos", buckets.Bucket{Versioning: "Enabled"}, "numbered")
 	const retention = "<Mode>COMPLIANCE</Mode><Years>10</Years>"
 
-	began := time.Now()
 	require.Equal(t, allowed, store.send("admin", "PUT /"+bucket+"?object-lock"+lockConfigXML(retention)))
-	assert.GreaterOrEqual(t, time.Since(began), buckets.MaxAge)
+	assert.Equal(t, 1, store.numWaits)
 	assert.Zero(t, store.newest(bucket+"/cat").Lock(), "a version that exists")
 
 	require.Equal(t, allowed, store.send("reader", "GET /"+bucket+"?object-lock"))

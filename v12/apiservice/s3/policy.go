@@ -114,7 +114,15 @@ func (s *Service) putPolicy(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	err = s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Policy = string(text) })
+	return s.setPolicy(w, r, string(text))
+}
+
+// setPolicy replaces the policy of the request's bucket, and responds. "" stands for none.
+func (s *Service) setPolicy(w http.ResponseWriter, r *request, policy string) error {
+	err := s.changeEverywhere(r, func(bucket *buckets.Bucket) error {
+		bucket.Policy = policy
+		return nil
+	})
 	if err != nil {
 		return err
 	}
@@ -134,13 +142,7 @@ func (s *Service) getPolicy(w http.ResponseWriter, r *request) error {
 }
 
 func (s *Service) deletePolicy(w http.ResponseWriter, r *request) error {
-	err := s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Policy = "" })
-	if err != nil {
-		return err
-	}
-
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	return s.setPolicy(w, r, "")
 }
 
 // checkPolicy returns an error unless text is a policy that the store can apply to this bucket.

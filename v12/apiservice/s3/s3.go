@@ -55,9 +55,10 @@ type Service struct {
 	// MaxComplianceDays limits how far ahead a client may set COMPLIANCE.
 	MaxComplianceDays int64
 
-	buckets    *buckets.Store
-	operations map[string]operation // by route, such as "GET /bucket?tagging"
-	accepted   map[string]inputs    // by the name of the operation
+	buckets     *buckets.Store
+	awaitCaches func()
+	operations  map[string]operation // by route, such as "GET /bucket?tagging"
+	accepted    map[string]inputs    // by the name of the operation
 }
 
 // operation is an operation of the S3 API.
@@ -172,6 +173,7 @@ func (r *request) objectURL() string {
 // Handler returns a handler for all paths of a server.
 func (s *Service) Handler() http.Handler {
 	s.buckets = s.Defaults.Store // one cache, so that a request and its version see the same bucket
+	s.awaitCaches = buckets.AwaitCaches
 
 	s.operations = s.supportedOperations()
 	maps.Copy(s.operations, missingSettingOperations())

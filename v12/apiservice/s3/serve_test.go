@@ -248,6 +248,32 @@ func TestChangesOfBucket(t *testing.T) {
 	}
 }
 
+// TestWhichRequestsAwaitCaches fails if a change may be acknowledged before other programs apply it, or
+// if an ordinary request has become slow. Each request is sent twice, like a retry.
+func TestWhichRequestsAwaitCaches(t *testing.T) {
+	store := newTestStore(t)
+	waitsByRequest := map[string]int{
+		enableVersioning:                       2,
+		"PUT /BUCKET?acl | X-Amz-Acl: private": 2,
+		"DELETE /BUCKET?policy":                2,
+		expireAfterADay:                        2,
+		"DELETE /BUCKET?lifecycle":             2,
+
+		"PUT /BUCKET":            0,
+		"DELETE /BUCKET/cat":     0,
+		"DELETE /BUCKET?tagging": 0,
+	}
+
+	for request, want := range waitsByRequest {
+		bucket := store.newBucket("photos", buckets.Bucket{}, "")
+		store.numWaits = 0
+		for range 2 {
+			require.Equal(t, allowed, store.send("admin", inBucket(bucket, request)), request)
+		}
+		require.Equal(t, want, store.numWaits, request)
+	}
+}
+
 // TestSlowRequests checks that a request changes nothing if it loses its account or its bucket
 // while it sends its body.
 func TestSlowRequests(t *testing.T) {

@@ -41,7 +41,7 @@ func (s *Service) putVersioning(w http.ResponseWriter, r *request) error {
 		}
 	}
 
-	return s.editBucket(r, func(bucket *buckets.Bucket) error {
+	return s.changeEverywhere(r, func(bucket *buckets.Bucket) error {
 		if bucket.ObjectLock && wanted.Status == "Suspended" {
 			return refuse("InvalidBucketState", "versioning cannot be suspended, because the bucket has object lock")
 		}
@@ -116,15 +116,22 @@ func (s *Service) putACL(_ http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	wantPublic := acl == aclPublicRead
-	if acl == aclOwnerControls || wantPublic == r.settings.Public {
+	if acl == aclOwnerControls {
 		return nil // no change
 	}
 
-	if err := r.requireAdmin("change its ACL"); err != nil {
-		return err
-	}
-	return s.changeBucket(r, func(bucket *buckets.Bucket) { bucket.Public = wantPublic })
+	wantPublic := acl == aclPublicRead
+	return s.changeEverywhere(r, func(bucket *buckets.Bucket) error {
+		if bucket.Public == wantPublic {
+			return nil
+		}
+		if err := r.requireAdmin("change its ACL"); err != nil {
+			return err
+		}
+
+		bucket.Public = wantPublic
+		return nil
+	})
 }
 
 // parseACL returns the ACL that a request names or spells out as grants, or "".

@@ -36,6 +36,7 @@ type testStore struct {
 	*Service
 	t          *testing.T
 	numBuckets int
+	numWaits   int                        // for the caches of other services, which take no time here
 	response   *httptest.ResponseRecorder // to the last request
 }
 
@@ -83,7 +84,10 @@ func newTestStoreAt(t *testing.T, indexURL string) *testStore {
 		MaxComplianceDays: 3653,
 	}
 	service.Handler()
-	return &testStore{Service: service, t: t}
+
+	store := &testStore{Service: service, t: t}
+	service.awaitCaches = func() { store.numWaits++ }
+	return store
 }
 
 // grantLeases responds like a data service that has enough shards of every blob.

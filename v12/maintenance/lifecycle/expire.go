@@ -35,6 +35,7 @@ func (sw *Sweeper) applyToBucket(
 		}
 
 		if time.Since(lastReload) > buckets.MaxAge {
+			lastReload = time.Now() // a slow response is already old when it arrives
 			current, rules, err := sw.loadBucket(ctx, name)
 			if err != nil {
 				return err
@@ -43,7 +44,6 @@ func (sw *Sweeper) applyToBucket(
 				return nil
 			}
 			bucket = current
-			lastReload = time.Now()
 		}
 
 		if len(newer) > 0 && newer[0].Name != entry.Name {
