@@ -61,7 +61,7 @@ func (a *admin) runAccount(cmd *cobra.Command, args []string) error {
 		return a.resetAccounts(cmd.Context(), vault)
 	}
 
-	newSecret, err := changeAccounts(cmd, vault, args)
+	newSecret, err := a.changeAccounts(cmd, vault, args)
 	if err != nil {
 		return err
 	}
@@ -75,31 +75,34 @@ func (a *admin) resetAccounts(ctx context.Context, vault *accounts.Vault) error 
 		return err
 	}
 
-	result := map[string]string{"copy": copyID}
-	return a.print(result, "the old accounts are kept, still sealed, as the document "+copyID)
+	kept := "the old accounts are kept, still sealed, as the document " + copyID
+	if err := a.withdraw(ctx, nil); err != nil {
+		return fmt.Errorf("%s; %w", kept, err)
+	}
+	return a.print(map[string]string{"copy": copyID}, kept)
 }
 
 // changeAccounts runs any other subcommand, and returns the secret that it has created, if any.
-func changeAccounts(cmd *cobra.Command, vault *accounts.Vault, args []string) (string, error) {
+func (a *admin) changeAccounts(cmd *cobra.Command, vault *accounts.Vault, args []string) (string, error) {
 	ctx := cmd.Context()
 
 	switch cmd.Name() {
 	case "set":
-		return setAccount(cmd, vault, args)
+		return a.setAccount(cmd, vault, args)
 	case "rotate":
 		return vault.Rotate(ctx, args[0])
 	case "revoke":
-		return "", vault.Revoke(ctx, args[0])
+		return "", a.withdraw(ctx, vault.Revoke(ctx, args[0]))
 	case "remove":
-		return "", vault.Remove(ctx, args[0])
+		return "", a.withdraw(ctx, vault.Remove(ctx, args[0]))
 	default:
-		return "", vault.Reseal(ctx)
+		return "", a.withdraw(ctx, vault.Reseal(ctx))
 	}
 }
 
 // setAccount runs the subcommand set. A secret is never an argument, because other users can see
 // those.
-func setAccount(cmd *cobra.Command, vault *accounts.Vault, args []string) (string, error) {
+func (a *admin) setAccount(cmd *cobra.Command, vault *accounts.Vault, args []string) (string, error) {
 	account, err := accounts.Parse(args[0], args[1:])
 	if err != nil {
 		return "", err
@@ -112,7 +115,11 @@ func setAccount(cmd *cobra.Command, vault *accounts.Vault, args []string) (strin
 		}
 	}
 
-	return vault.Set(cmd.Context(), account)
+	newSecret, existed, err := vault.Set(cmd.Context(), account)
+	if existed { // it may have lost a right or a secret, perhaps by an earlier attempt
+		return "", a.withdraw(cmd.Context(), err)
+	}
+	return newSecret, err
 }
 
 // printChange prints the result of a subcommand. A new secret is printed now, and never again.

@@ -49,10 +49,11 @@ func (r *recovery) describePublic(found *journal.Recovery) []string {
 	return []string{"public buckets will come back private, unless you add --keep-public"}
 }
 
-// describeAccounts warns if the accounts go back to an earlier state. It cannot name any: their
-// document is sealed, and a lost change leaves no trace.
-func describeAccounts(result *journal.Recovery) []string {
-	if !result.Needed && !result.UndeletedAccounts {
+// describeAccounts warns if the accounts may go back to before a revocation that was confirmed. A
+// whole journal has all of those. It cannot name any account, because their document is sealed.
+func (r *recovery) describeAccounts(result *journal.Recovery) []string {
+	isWhole := !result.Complete.IsZero() && len(result.Unreadable) == 0 && len(result.Silent) == 0
+	if !result.Needed || isWhole && !r.acceptRollback {
 		return nil
 	}
 	return []string{`revocations may be undone: after the recovery, repeat recent changes with "gostore-admin account"`}

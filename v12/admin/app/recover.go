@@ -178,7 +178,7 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 	warnings := slices.Concat(
 		r.describeEnd(found),
 		r.describePublic(found),
-		describeAccounts(found),
+		r.describeAccounts(found),
 		describeLosses(found),
 		describeBuckets(found),
 	)

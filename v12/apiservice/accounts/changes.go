@@ -8,11 +8,16 @@ import (
 	"slices"
 )
 
+// AbsentError means that a change has not found its account or secret.
+type AbsentError string
+
+func (e AbsentError) Error() string { return string(e) }
+
 // Set creates an account from [Parse], or replaces its rights. If wanted has a secret, that becomes
 // the account's only one. Otherwise a new account gets a random secret, which Set returns.
-func (v *Vault) Set(ctx context.Context, wanted Account) (newSecret string, err error) {
+func (v *Vault) Set(ctx context.Context, wanted Account) (newSecret string, existed bool, err error) {
 	if err := v.checkNotRoot(wanted.Key); err != nil {
-		return "", err
+		return "", false, err
 	}
 
 	random := rand.Text()
@@ -21,7 +26,8 @@ func (v *Vault) Set(ctx context.Context, wanted Account) (newSecret string, err 
 		saved = wanted
 
 		i := indexOf(accounts, wanted.Key)
-		if i < 0 {
+		existed = i >= 0
+		if !existed {
 			saved.Secret = cmp.Or(wanted.Secret, random)
 			return append(accounts, saved), nil
 		}
@@ -34,13 +40,13 @@ func (v *Vault) Set(ctx context.Context, wanted Account) (newSecret string, err 
 		return accounts, nil
 	})
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 
 	if saved.Secret != random {
-		return "", nil
+		return "", existed, nil
 	}
-	return random, nil
+	return random, existed, nil
 }
 
 // Rotate gives an account a second secret, and returns it.
@@ -65,7 +71,7 @@ func (v *Vault) Rotate(ctx context.Context, key string) (newSecret string, err e
 func (v *Vault) Revoke(ctx context.Context, key string) error {
 	return v.updateExisting(ctx, key, func(accounts []Account, i int) ([]Account, error) {
 		if accounts[i].OldSecret == "" {
-			return nil, fmt.Errorf("%s has only one secret: rotate it first, or remove the account", key)
+			return nil, AbsentError(key + " has only one secret: rotate it first, or remove the account")
 		}
 
 		accounts[i].OldSecret = ""
@@ -90,7 +96,7 @@ func (v *Vault) updateExisting(ctx context.Context, key string, change func([]Ac
 	return v.update(ctx, func(accounts []Account) ([]Account, error) {
 		i := indexOf(accounts, key)
 		if i < 0 {
-			return nil, fmt.Errorf("there is no account %q", key)
+			return nil, AbsentError(fmt.Sprintf("there is no account %q", key))
 		}
 		return change(accounts, i)
 	})

@@ -35,7 +35,7 @@ func TestLifeOfAccount(t *testing.T) {
 	ctx := t.Context()
 	vault := newTestVault(t)
 	set := func(account Account) string {
-		secret, err := vault.Set(ctx, account)
+		secret, _, err := vault.Set(ctx, account)
 		require.NoError(t, err)
 		return secret
 	}
@@ -67,7 +67,7 @@ func TestLifeOfAccount(t *testing.T) {
 	require.NoError(t, vault.Remove(ctx, "alice"))
 	requireStored(bob)
 
-	_, err = vault.Set(ctx, Account{Key: "root"})
+	_, _, err = vault.Set(ctx, Account{Key: "root"})
 	require.Error(t, err)
 	require.Error(t, vault.Revoke(ctx, "bob"))
 	require.Error(t, vault.Remove(ctx, "alice"))
@@ -81,7 +81,7 @@ func TestResetKeepsCopies(t *testing.T) {
 	ctx := t.Context()
 	vault := newTestVault(t)
 	bob := Account{Key: "bob", Secret: "of bob"}
-	_, err := vault.Set(ctx, bob)
+	_, _, err := vault.Set(ctx, bob)
 	require.NoError(t, err)
 
 	resetWith := func(digits string) string {

@@ -17,8 +17,9 @@ const (
 	// reloadAge is how old the copy may be before a request reads the accounts again.
 	reloadAge = time.Second
 
-	// maxAge limits how long a revoked key keeps working on a service that cannot read the accounts.
-	maxAge = 5 * time.Second
+	// MaxAge is how long a service uses its copy if it cannot read the accounts. So after this time,
+	// a change holds on all services.
+	MaxAge = 5 * time.Second
 )
 
 // Directory is an API service's copy of the accounts. It is safe for concurrent use.
@@ -224,7 +225,7 @@ func (d *Directory) usableCopy() (map[string]Account, error) {
 	defer d.mu.Unlock()
 
 	switch {
-	case d.accounts != nil && time.Since(d.readAt) <= maxAge:
+	case d.accounts != nil && time.Since(d.readAt) <= MaxAge:
 		return d.accounts, nil
 	case errors.Is(d.readErr, ErrUnreadable):
 		return nil, httpd.Unavailable("%v", d.readErr)

@@ -57,7 +57,7 @@ func TestTokens(t *testing.T) {
 		}
 
 		d.load = respond(0, es.ErrUnreachable)
-		time.Sleep(maxAge + time.Second)
+		time.Sleep(MaxAge + time.Second)
 		token := signed("a@example.com", "new")
 		require.Equal(t, http.StatusServiceUnavailable, statusForToken(d, http.MethodPatch, token))
 		require.Equal(t, http.StatusLocked, statusForToken(d, http.MethodHead, token))
