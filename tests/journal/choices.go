@@ -62,7 +62,8 @@ func (e everyKind) change() []undone {
 	e.owner.Want(e.t, "204", "DELETE /removed?versionId="+e.removed, "")
 	e.owner.Want(e.t, "204", "DELETE ?lifecycle", "")
 	e.owner.Want(e.t, "204", "PUT ?tagging", s3.OneTag)
-	s3.RunAccount(e.t, e.Store, "remove", e.account.Key)
+	_ = e.Cluster.AccountCommand(e.t.Context(), "remove", e.account.Key).Run() // fails without maintenance
+	e.account.Want(e.t, unknownKey, "GET ", "")
 	s3.SetQuota(e.t, e.Store, e.bucket.Name, 1<<30)
 
 	return []undone{

@@ -17,36 +17,59 @@ const (
 	unknownKey    = "403 InvalidAccessKeyId"
 )
 
-// accountsAreRecovered loses the index. The accounts must come back as the journal has them, without
-// their key, and the command must warn that a later removal is undone.
+// accountsAreRecovered loses the index just after an account was removed. The others must come back,
+// without their key, and that one must not.
 func accountsAreRecovered(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
-	early := j.newAccount("early")
-	late := j.newAccount("late")
+	removed := j.newAccount("removed")
+	kept := j.newAccount("kept")
 	j.sync()
-	s3.RunAccount(t, j.Store, "remove", early.Key)
-	j.sync()
-	require.NotContains(t, j.printRecover(), undoneWarning)
-	j.requireSealed(late.Secret)
+	j.requireSealed(kept.Secret)
 
-	require.NoError(t, j.Cluster.Maintenance.Stop())
-	s3.RunAccount(t, j.Store, "remove", late.Key)
-	late.AwaitOutcome(t, unknownKey)
+	s3.RunAccount(t, j.Store, "remove", removed.Key)
+	j.Cluster.Maintenance.Kill()
 	j.loseMetadata()
-	require.Contains(t, j.printRecover("--dry-run"), undoneWarning)
 
 	withoutKey := j.Cluster.Admin(t.Context(), "recover")
 	withoutKey.Env = append(withoutKey.Env, "ACCOUNTS_KEY=")
 	out, err := withoutKey.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Contains(t, string(out), undoneWarning)
+	require.NotContains(t, string(out), undoneWarning)
 
-	late.AwaitOutcome(t, "200")
-	early.AwaitOutcome(t, unknownKey)
-	j.requireSealed(late.Secret) // this index is what a thief can get from the disks
+	kept.AwaitOutcome(t, "200")
+	removed.AwaitOutcome(t, unknownKey)
+	j.requireSealed(kept.Secret) // this index is what a thief can get from the disks
+}
 
-	s3.RunAccount(t, j.Store, "remove", late.Key)
-	late.AwaitOutcome(t, unknownKey)
+// withdrawalNeedsJournal takes keys and rights away while maintenance is down. Each change must take
+// effect, and each command must fail and say why. A new account needs no journal.
+func withdrawalNeedsJournal(t *testing.T, s *suite.Store) {
+	const missing = "has taken effect, but the journal does not have it"
+	j := journaled{s.Maintained(t), t}
+	require.NoError(t, j.Cluster.Maintenance.Stop())
+	old := j.newAccount("alice")
+	u := old
+	u.Secret = s3.RunAccount(t, j.Store, "rotate", u.Key)
+
+	require.Contains(t, j.failAccount("revoke", u.Key), missing)
+	old.Want(t, "403 SignatureDoesNotMatch", "GET ", "")
+	require.Contains(t, j.failAccount("set", u.Key, "another-bucket"), missing)
+	u.Want(t, "403 AccessDenied", "GET ", "")
+	require.Contains(t, j.failAccount("remove", u.Key), missing)
+	u.Want(t, unknownKey, "GET ", "")
+
+	// The operator does what the message says.
+	require.Contains(t, j.failAccount("remove", u.Key), "the journal")
+	require.NoError(t, j.Cluster.Maintenance.Start())
+	j.sync()
+	require.NotContains(t, j.failAccount("remove", u.Key), "the journal")
+}
+
+// failAccount runs the command account, which must fail, and returns all that it prints.
+func (j journaled) failAccount(args ...string) string {
+	out, err := j.Cluster.AccountCommand(j.t.Context(), args...).CombinedOutput()
+	require.Error(j.t, err, "%s", out)
+	return string(out)
 }
 
 // accountsInSnapshot restores a snapshot with an account that was removed since. The account may
@@ -70,7 +93,7 @@ func accountsInSnapshot(t *testing.T, s *suite.Store) {
 	require.Contains(t, string(out), "admin recover")
 
 	first := j.recover()
-	require.Contains(t, strings.Join(first.Warnings, "\n"), undoneWarning)
+	require.NotContains(t, strings.Join(first.Warnings, "\n"), undoneWarning)
 	added.AwaitOutcome(t, "200")
 	removed.AwaitOutcome(t, unknownKey)
 
@@ -82,7 +105,7 @@ func accountsInSnapshot(t *testing.T, s *suite.Store) {
 }
 
 // accountsAreUndeleted splits the index, and deletes the accounts by hand. --undelete must bring them
-// back with a warning, but never replace newer ones.
+// back, but never replace newer ones.
 func accountsAreUndeleted(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
 	u := j.newAccount("alice")
@@ -95,11 +118,11 @@ func accountsAreUndeleted(t *testing.T, s *suite.Store) {
 
 	j.deleteDocuments("accounts")
 	u.AwaitOutcome(t, unknownKey)
-	require.Contains(t, j.printRecover("--undelete"), undoneWarning)
+	j.printRecover("--undelete")
 	u.AwaitOutcome(t, "200")
 
-	s3.RunAccount(t, j.Store, "remove", u.Key)
-	require.NotContains(t, j.printRecover("--undelete"), undoneWarning)
+	j.failAccount("remove", u.Key) // so the journal still has the account
+	j.printRecover("--undelete")
 	require.NotContains(t, s3.RunAccount(t, j.Store), u.Key)
 }
 

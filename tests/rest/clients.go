@@ -38,13 +38,11 @@ func restThenAccess(t *testing.T, given *suite.Store) {
 
 	s.rest()
 	owner.Want(t, "204", "DELETE ?policy", "")
-	time.Sleep(noticeTime)
 	stranger.Want(t, "403 AccessDenied", "GET /key", "")
 
 	user.Want(t, "200", "GET /key", "")
 	s.rest()
 	s3.RunAccount(t, s.Store, "remove", user.Key)
-	time.Sleep(noticeTime)
 	user.Want(t, "403 InvalidAccessKeyId", "GET /key", "")
 }
 

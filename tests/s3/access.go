@@ -188,7 +188,7 @@ func addAccount(t *testing.T, u User, a cluster.Account) User {
 // removeAccount removes the account of u.
 func removeAccount(t *testing.T, u User) {
 	RunAccount(t, u.Store, "remove", u.Key)
-	u.AwaitOutcome(t, "403 InvalidAccessKeyId")
+	u.Want(t, "403 InvalidAccessKeyId", "GET ", "")
 }
 
 // RunAccount runs the command account, which must succeed. It returns the new secret, or the list of accounts.

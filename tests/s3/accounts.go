@@ -82,7 +82,6 @@ func accountCommands(t *testing.T, s *suite.Store) {
 	requireAccountError(t, s, "revoke the older one", "rotate "+key)
 	require.Empty(t, RunAccount(t, s, "set", key, b.Name+":read"))
 
-	addAccount(t, root, cluster.Account{}) // when that one works, the service has seen all earlier changes
 	list := RunAccount(t, s)
 	require.Contains(t, list, key)
 	list += RunAccount(t, s, "--json")

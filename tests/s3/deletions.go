@@ -59,9 +59,7 @@ func NewBucket(t *testing.T, s *suite.Store) *Bucket {
 // NewVersionedBucket is NewBucket with versioning.
 func NewVersionedBucket(t *testing.T, s *suite.Store) *Bucket {
 	b := NewBucket(t, s)
-	for _, client := range b.Clients { // each API service caches the setting
-		require.NoError(t, client.EnableVersioning(t.Context(), b.Name))
-	}
+	require.NoError(t, b.Clients[0].EnableVersioning(t.Context(), b.Name))
 	return b
 }
 

@@ -189,7 +189,7 @@ func s3TwoSecrets(t *testing.T, s *suite.Store) {
 	old.post(t, "204", old.newForm("").encode("body"))
 	stolen, kept := old.begin(t, "PUT /key", "stolen"), rotated.begin(t, "PUT /key", "kept")
 	RunAccount(t, s, "revoke", old.Key)
-	old.AwaitOutcome(t, "403 SignatureDoesNotMatch")
+	old.Want(t, "403 SignatureDoesNotMatch", "GET ", "")
 	require.Equal(t, "200", outcome(kept()))
 	require.Equal(t, "403 AccessDenied", outcome(stolen()))
 	old.Secret = ""

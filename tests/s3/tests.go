@@ -16,10 +16,11 @@ import (
 // Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
 	withRootKey := slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
-		viewerTests(), refusalTests(), faultTests(), bucketTests(), keyTests(), timeTests(), splitTests())
+		viewerTests(), refusalTests(), faultTests(), bucketTests(), keyTests(), timeTests(), splitTests(),
+		versioningChangeTests())
 	rest := slices.Concat(accountTests(), permissionTests(), policyTests(), formTests(), tagTests(),
 		attributeTests(), lifecycleTests(), operatorTests(), pieceTests(), restTests(), hopelessTests(), quotaTests(),
-		lockTests(), defaultTests(), trailerTests(), givenUpTests())
+		lockTests(), defaultTests(), trailerTests(), givenUpTests(), changeTests())
 
 	return slices.Concat(suite.Since(10, withRootKey), suite.Between(10, 11, leftOutTests()), suite.Since(12, rest))
 }
