@@ -23,6 +23,8 @@ func Tests() []suite.Test {
 		{Name: "PutsWhileTheMapIsOld", Run: putsWhileTheMapIsOld, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "SurplusGoesWithoutHomes", Run: surplusGoesWithoutHomes, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "ThreeShardsInOneRack", Run: threeShardsInOneRack, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "TwoMachinesTakeEveryObject", Run: twoMachinesTakeEveryObject, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "DeadMachineStopsNoObject", Run: deadMachineStopsNoObject, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "InterruptedMovesEnd", Run: interruptedMovesEnd, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "ReadOnlyDiskRetires", Run: readOnlyDiskRetires, Needs: suite.OwnStore},
 		{Name: "LostBlobOnRetiringDisk", Run: lostBlobOnRetiringDisk, Needs: suite.OwnStore | suite.Simulated},

@@ -61,7 +61,7 @@ func (t *Targets) skipDomainIfDown(domain string) {
 
 // ViolatesDomains reports whether a write has reached its quorum, the number of shards it must
 // store, only by putting more than MaxPerDomain shards in one failure domain. It returns false if
-// the data services that have not failed are in too few domains to do better.
+// the data services that have not failed are in too few domains for another attempt to do better.
 func (t *Targets) ViolatesDomains(stored Locations, quorum int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -77,5 +77,10 @@ func (t *Targets) ViolatesDomains(stored Locations, quorum int) bool {
 		notInMapYet := t.candidates.domains[address] == ""
 		return hasFailed || notInMapYet
 	})
-	return usable.countWithinLimit(usable.Addresses) >= quorum
+
+	// Homes are spread over six slots, even if the blob is small and uses only some. It may use
+	// all those that are over the limit, so the quorum must be able to do without them.
+	slotsOverLimit := rs.Shards - usable.countWithinLimit(usable.Addresses)
+	spareShards := t.locations.NumShards() - quorum
+	return slotsOverLimit <= spareShards
 }
