@@ -17,11 +17,14 @@ type settings struct {
 	Aliases  map[string]struct{} `json:"aliases,omitempty"`
 }
 
-// template says whether a write may create an index whose name matches one of its patterns.
+// template has settings for a new index whose name matches one of its patterns, and says whether a write may create it.
 type template struct {
 	Patterns   []string `json:"index_patterns"`
 	AutoCreate *bool    `json:"allow_auto_create,omitempty"`
 	Priority   int      `json:"priority,omitempty"`
+	Defaults   struct {
+		Settings options `json:"settings"`
+	} `json:"template,omitzero"`
 }
 
 func (t *template) appliesTo(index string) bool {
@@ -37,6 +40,13 @@ func (o options) apply(d *definition) (err error) {
 		switch short, text := strings.TrimPrefix(name, "index."), fmt.Sprint(value); {
 		case short == "auto_expand_replicas":
 		case short == "default_pipeline" && text == "_none":
+		case short == "translog.durability" && value == nil:
+			d.Durability = ""
+		case short == "translog.durability":
+			if !strings.EqualFold(text, "request") && !strings.EqualFold(text, "async") {
+				return illegalArgument("No enum constant Translog.Durability.%s", strings.ToUpper(text))
+			}
+			d.Durability = text
 		case short == "number_of_shards":
 			if d.Shards, err = strconv.Atoi(text); err != nil || d.Shards < 1 {
 				return illegalArgument("Failed to parse value [%s] for setting [index.number_of_shards]", text)
@@ -134,6 +144,9 @@ func (s *Server) putTemplate(c *call) (any, error) {
 	if err := decode(c.body, t); err != nil {
 		return nil, err
 	}
+	if err := t.Defaults.Settings.apply(&definition{}); err != nil {
+		return nil, err
+	}
 	return s.acknowledge(func() (change, error) {
 		return change{Templates: map[string]*template{c.PathValue("name"): t}}, nil
 	})
@@ -193,6 +206,9 @@ func (s *Server) getIndex(c *call) (any, error) {
 		own := object{"number_of_shards": strconv.Itoa(x.shards()), "uuid": x.History}
 		if x.Blocked {
 			own["blocks"] = object{"write": "true"}
+		}
+		if x.Durability != "" {
+			own["translog"] = object{"durability": x.Durability}
 		}
 		body[x.name] = object{"aliases": x.Aliases, "mappings": x.Mapping, "settings": object{"index": own}}
 	}

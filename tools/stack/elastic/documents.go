@@ -54,10 +54,8 @@ func (s *store) findOrMake(op operation) (*index, error) {
 
 // autoCreate creates an index for a write, unless a template or the cluster's settings forbid it.
 func (s *store) autoCreate(name string) error {
-	for _, t := range s.templates {
-		if t.appliesTo(name) && t.AutoCreate != nil && !*t.AutoCreate {
-			return noSuchIndex(fmt.Sprintf("composable template %v forbids index auto creation", t.Patterns), "")
-		}
+	if t := s.templateOf(name); t.AutoCreate != nil && !*t.AutoCreate {
+		return noSuchIndex(fmt.Sprintf("composable template %v forbids index auto creation", t.Patterns), "")
 	}
 	if s.explicit {
 		return noSuchIndex(name, " and [action.auto_create_index] is [false]")

@@ -40,6 +40,9 @@ type definition struct {
 	Manual  bool   // refreshed only on request
 	Shards  int    // 0 means 1
 	History string // differs for each index that is created; empty in old logs
+
+	// Durability is the setting translog.durability as it was given, or "". Every write is synced anyway.
+	Durability string `json:",omitempty"`
 }
 
 // write is a write to an index. Its sequence number is its position.

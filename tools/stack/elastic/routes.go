@@ -29,7 +29,7 @@ func (s *Server) routes() http.Handler {
 		{"GET /_cluster/health", "timeout", s.clusterHealth},
 		{"GET /_cluster/state/version", "", s.clusterState},
 		{"GET /_cluster/state/nodes,metadata,routing_table,blocks/{indices}",
-			"filter_path=nodes,metadata.cluster_coordination,routing_table,blocks", s.clusterDetails},
+			"filter_path=" + withoutDurability + " filter_path=" + withDurability, s.clusterDetails},
 		{"GET /_nodes/stats/fs", "timeout filter_path=nodes.*.name,nodes.*.roles,nodes.*.fs.data", s.diskStats},
 		{"GET /_cluster/settings", "include_defaults=true flat_settings=true filter_path=*.cluster*disk*",
 			s.diskSettings},

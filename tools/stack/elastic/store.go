@@ -114,6 +114,7 @@ func (s *store) define(name string, own settings) (change, error) {
 			"Invalid index name [" + name + "], must be lowercase, without special characters, and no alias", name}
 	}
 	d := &definition{Aliases: map[string]struct{}{}, History: rand.Text()}
+	_ = s.templateOf(name).Defaults.Settings.apply(d) // putTemplate has checked them
 	if err := own.Settings.apply(d); err != nil {
 		return change{}, err
 	}
@@ -122,6 +123,17 @@ func (s *store) define(name string, own settings) (change, error) {
 	}
 	maps.Copy(d.Aliases, own.Aliases)
 	return change{Indices: map[string]*definition{name: d}}, s.checkAliases(d.Aliases)
+}
+
+// templateOf returns the matching template with the highest priority, or an empty one. The others have no effect.
+func (s *store) templateOf(name string) *template {
+	best := &template{}
+	for _, t := range s.templates {
+		if t.appliesTo(name) && t.Priority >= best.Priority {
+			best = t
+		}
+	}
+	return best
 }
 
 // checkAliases refuses an alias with the name of an index.
