@@ -3,6 +3,7 @@ package suite
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/cluster"
+	"gostore/tools/stack"
 )
 
 // LostSection returns the heading of the manual that every error about a lost index names.
@@ -87,6 +89,50 @@ func (s *Store) requireLost(t *testing.T, name string) {
 			require.Contains(t, string(got.Body), s.LostSection(), "%v", r)
 			RequireError(t, http.StatusServiceUnavailable, got)
 		}
+	}
+}
+
+// indicesAreDurable starts a store beside another program's index template, which turns off the sync of each write. If
+// an index of ours took that setting, a crash of Elasticsearch would lose acknowledged objects.
+func indicesAreDurable(t *testing.T, s *Store) {
+	const templateFormat = `{"index_patterns":["%s*"],"template":{"settings":{"translog.durability":"async"}}}`
+
+	server := s.Servers.URLs().Elasticsearch
+	index := "durable-" + strings.ToLower(rand.Text())
+	client := stack.Client{Network: s.Network}
+	t.Cleanup(func() { require.NoError(t, client.DeleteIndices(server, index)) })
+
+	template := fmt.Appendf(nil, templateFormat, index)
+	require.Equal(t, http.StatusOK, s.putJSON(t, server+"/_index_template/"+index+"-of-others", template))
+
+	s = s.Another(t, func(cfg *cluster.Config) { cfg.Index = index })
+	s.Put(t, NewName(), NewBody(10))
+	s.AwaitJournal(t)
+	s.requireDurableIndices(t)
+
+	if journaling().has(s.chapter) { // a recovery creates the index under another name
+		s.DeleteIndex(t)
+		s.runRecover(t)
+		s.requireDurableIndices(t)
+	}
+}
+
+// requireDurableIndices checks that Elasticsearch syncs each write to any index of the store.
+func (s *Store) requireDurableIndices(t *testing.T) {
+	t.Helper()
+
+	var indices map[string]struct {
+		Settings struct {
+			Index struct {
+				Translog struct{ Durability string }
+			}
+		}
+	}
+	require.NoError(t, json.Unmarshal(s.Send(t, http.MethodGet, s.IndexURL()+"*", nil).Body, &indices))
+	require.NotEmpty(t, indices)
+
+	for name, index := range indices {
+		require.Equal(t, "request", index.Settings.Index.Translog.Durability, "the durability of %s", name)
 	}
 }
 

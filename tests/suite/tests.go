@@ -206,6 +206,7 @@ func versionTests() []Test {
 		{"PutLosesRace", versioning(), putLosesRace, OwnStore | Simulated},
 		{"DeleteLosesRace", versioning(), deleteLosesRace, OwnStore | Simulated},
 		{"NamesAreNoPatterns", versioning(), namesAreNoPatterns, Shared},
+		{"IndicesAreDurable", versioning(), indicesAreDurable, OwnStore | Simulated},
 		{"LostIndex", versioning(), lostIndex, OwnStore | Simulated},
 		{"ElasticsearchRestart", versioning(), elasticsearchRestart, OwnServers | Simulated},
 		{"ElasticsearchSilent", versioning(), elasticsearchSilent, OwnStore | Simulated},

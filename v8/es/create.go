@@ -18,9 +18,15 @@ import (
 //
 // So each index gets a template, which stays when the index is deleted. The template shows that the
 // index has existed, and stops Elasticsearch from creating it for the next write.
+//
+// The durability "request" makes Elasticsearch sync each write before it responds. That is its
+// default, but another program's template could change it.
 const (
 	indexFormat = `{
-		"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-1", "default_pipeline": "_none"},
+		"settings": {
+			"number_of_shards": 1, "auto_expand_replicas": "0-1", "default_pipeline": "_none",
+			"translog.durability": "request"
+		},
 		"mappings": {"_meta": {"store": %q}, "dynamic": false, "properties": %s}
 	}`
 	templateFormat = `{"index_patterns": [%q], "priority": 1000, "allow_auto_create": false}`
