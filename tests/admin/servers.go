@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -141,6 +142,30 @@ func adminSeesBlockedIndex(t *testing.T, s *suite.Store) {
 		await(t, s, no("(?s)"+reason+".*a PUT needs elasticsearch"), "status")
 
 		setBlock(suffix, "null")
+		await(t, s, yes("^healthy"), "status")
+	}
+}
+
+// statusSeesUnsyncedIndex turns off the sync of each write, in one index after the other. The command in the reason
+// must bring it back.
+func statusSeesUnsyncedIndex(t *testing.T, s *suite.Store) {
+	s = withServers(t, s)
+	put := func(path, body string) {
+		header := http.Header{"Content-Type": {"application/json"}}
+		got := s.SendWith(t, http.MethodPut, s.Servers.URLs().Elasticsearch+path, header, []byte(body))
+		suite.RequireStatus(t, http.StatusOK, got, "changing the durability")
+	}
+
+	const cure = `{"index.translog.durability":"request"}`
+	for _, suffix := range []string{"", "-uploads", "-maintenance", "-journal"} {
+		path := "/" + s.Cluster.Index() + suffix + "/_settings"
+		command := `curl -X PUT "$ES_SERVER` + path + `" -H 'Content-Type: application/json' -d '` + cure + `'`
+
+		put(path, `{"index.translog.durability":"async"}`)
+		await(t, s, no("translog.durability async.*"+regexp.QuoteMeta(command)), "status")
+		s.Put(t, suite.NewName(), suite.NewBody(10))
+
+		put(path, cure)
 		await(t, s, yes("^healthy"), "status")
 	}
 }

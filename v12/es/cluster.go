@@ -11,7 +11,8 @@ import (
 const (
 	// clusterStateFormat takes a list of indices. It resolves aliases, and skips missing indices.
 	clusterStateFormat = "/_cluster/state/nodes,metadata,routing_table,blocks/%s" +
-		"?filter_path=nodes,metadata.cluster_coordination,routing_table,blocks"
+		"?filter_path=nodes,metadata.cluster_coordination,routing_table,blocks" +
+		",metadata.indices.*.settings.index.translog.durability"
 
 	// The node asks all others, and lists those that respond.
 	respondingPath = "/_nodes/usage?timeout=2s&filter_path=nodes.*.timestamp"
@@ -23,6 +24,9 @@ type Cluster struct {
 	Voters  []string            // IDs of the nodes that elect the master; they need not be members
 	Copies  map[string][]string // IDs of the nodes with a complete copy, by "shard 0 of INDEX"
 	Blocks  []Block
+
+	// Unsynced has the real names of the indices that acknowledge a write before it is on disk.
+	Unsynced []string
 }
 
 // Member is a node of the cluster. A dead one remains a member for some seconds.
@@ -66,10 +70,11 @@ func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
 	}
 
 	return Cluster{
-		Members: state.Nodes,
-		Voters:  state.Metadata.Coordination.Voters,
-		Copies:  state.copies(),
-		Blocks:  c.writeBlocks(state),
+		Members:  state.Nodes,
+		Voters:   state.Metadata.Coordination.Voters,
+		Copies:   state.copies(),
+		Blocks:   c.writeBlocks(state),
+		Unsynced: state.unsynced(),
 	}, nil
 }
 
@@ -98,6 +103,13 @@ type clusterState struct {
 		Coordination struct {
 			Voters []string `json:"last_committed_config"`
 		} `json:"cluster_coordination"`
+		Indices map[string]struct { // only those that have this setting
+			Settings struct {
+				Index struct {
+					Translog struct{ Durability string }
+				}
+			}
+		}
 	}
 	Routing struct {
 		Indices map[string]struct {
@@ -125,6 +137,20 @@ func (s clusterState) copies() map[string][]string {
 		}
 	}
 	return holders
+}
+
+// unsynced returns the indices whose durability is not "request", the default. They are sorted.
+func (s clusterState) unsynced() []string {
+	var names []string
+	for name, index := range s.Metadata.Indices {
+		durability := index.Settings.Index.Translog.Durability
+		if durability != "" && !strings.EqualFold(durability, "request") {
+			names = append(names, name)
+		}
+	}
+
+	slices.Sort(names)
+	return names
 }
 
 // holdersOf returns the nodes whose copy is complete. A copy that moves counts at its source.

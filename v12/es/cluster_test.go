@@ -52,6 +52,28 @@ func TestClusterBehindAlias(t *testing.T) {
 		es.Block{Reason: s.expand("the index @-2 is blocked: index write (api)"), StopsPuts: true})
 }
 
+// TestClusterFindsUnsyncedIndex checks each way to set the durability. An index of release 1.3 has
+// none, and then the server syncs each write.
+func TestClusterFindsUnsyncedIndex(t *testing.T) {
+	s := newServer(t)
+	client := s.client(t)
+	s.send(t, http.MethodPut, "/@-other", `{"settings":{"translog.durability":"async"}}`)
+
+	for value, want := range map[string][]string{
+		`null`:      nil,
+		`"request"`: nil,
+		`"REQUEST"`: nil,
+		`"async"`:   {s.index},
+		`"ASYNC"`:   {s.index},
+	} {
+		s.send(t, http.MethodPut, "/@/_settings", `{"index.translog.durability":`+value+`}`)
+
+		cluster, err := client.Cluster(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, want, cluster.Unsynced, value)
+	}
+}
+
 // TestClusterReadOnly sets a block that also stops changes of the index itself, as a full disk does.
 // It must be reported as a block, and not make the question fail.
 func TestClusterReadOnly(t *testing.T) {

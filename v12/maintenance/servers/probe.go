@@ -170,6 +170,18 @@ func (f *Facts) addCluster(cluster es.Cluster) {
 			f.BlocksPuts = true
 		}
 	}
+
+	for _, index := range cluster.Unsynced {
+		f.Risks = append(f.Risks, describeUnsynced(index))
+	}
+}
+
+// describeUnsynced says what is wrong with an index that does not sync each write, and the cure.
+func describeUnsynced(index string) string {
+	const format = `the index %[1]s has translog.durability async, so a crash loses acknowledged writes: run ` +
+		`curl -X PUT "$ES_SERVER/%[1]s/_settings" -H 'Content-Type: application/json' ` +
+		`-d '{"index.translog.durability":"request"}'`
+	return fmt.Sprintf(format, index)
 }
 
 // membersOf returns the nodes with these IDs.

@@ -17,6 +17,7 @@ type Facts struct {
 	Err        error     // why the server cannot be used or examined; the rest is then incomplete
 	Blocks     []string  // why it refuses writes
 	BlocksPuts bool      // one of Blocks makes PUTs fail
+	Risks      []string  // why a crash could lose writes that it has acknowledged
 
 	quorums []quorum
 }
@@ -41,7 +42,7 @@ func (f Facts) Problems() []string {
 	}
 
 	slices.Sort(ofNodes)
-	return slices.Concat(f.outages(), slices.Compact(ofNodes))
+	return slices.Concat(f.outages(), f.Risks, slices.Compact(ofNodes))
 }
 
 // outages returns the reasons why the server as a whole does not work.
