@@ -36,6 +36,7 @@ func Tests() []suite.Test {
 		{Name: "AdminSeesDeadNodes", Run: adminSeesDeadNodes, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminSeesUnlistedNodes", Run: adminSeesUnlistedNodes, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminSeesBlockedIndex", Run: adminSeesBlockedIndex, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "StatusSeesUnsyncedIndex", Run: statusSeesUnsyncedIndex, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminSeesAlarm", Run: adminSeesAlarm, Needs: suite.OwnServers | suite.OwnStore | suite.Simulated},
 		{Name: "AdminNamesRecover", Run: adminNamesRecover, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "StatusListsChecks", Run: statusListsChecks, Needs: suite.OwnStore | suite.Simulated},
