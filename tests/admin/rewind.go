@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -163,6 +165,64 @@ func rewindNamesDoubts(t *testing.T, s *suite.Store) {
 	} {
 		require.Equal(t, body, b.read(key).body, key)
 	}
+}
+
+// rewindKnowsRemovals removes versions before the good time. They are no reason for doubt, even after their lists of
+// blobs and the index are gone. Only a tombstone without a valid time is.
+func rewindKnowsRemovals(t *testing.T, s *suite.Store) {
+	s = s.Maintained(t)
+	b := newVersionedBucket(t, s)
+
+	b.put("unhidden", "old")
+	b.remove(b.hide("unhidden"))
+	b.remove(b.put("pruned", "old"))
+	b.remove(b.hide("pruned"))
+	for range 9 {
+		b.remove(b.put("busy", "older"))
+	}
+	last := b.put("busy", "old")
+
+	s.Put(t, b.name+"/native", []byte("old"))
+	suite.RequireStatus(t, http.StatusNoContent,
+		s.Send(t, http.MethodDelete, suite.ObjectURL(s.API[0], b.name+"/native")+"?version=1", nil))
+
+	const tombstone = `{"index":{"_id":"%s/%s_1"}}` + "\n" + `{"version":1,"removed":true,"added":1000%s}` + "\n"
+	require.NoError(t, s.Bulk(t.Context(), fmt.Sprintf(tombstone, b.name, "undated", "")))
+	require.NoError(t, s.Bulk(t.Context(), fmt.Sprintf(tombstone, b.name, "misdated", `,"removedTime":999`)))
+
+	b.put("trimmed", "old")
+	b.hide("trimmed")
+	s.RestartMaintenance(t, "KEEP_VERSIONS=1")
+	s.AwaitMaintenance(t, func(suite.Maintenance) error {
+		if slices.Contains(b.versions(), "trimmed 1") {
+			return errors.New("KEEP_VERSIONS has not removed the version")
+		}
+		return nil
+	})
+	s.RestartMaintenance(t, "KEEP_VERSIONS=")
+	b.remove("/trimmed?versionId=" + s3.IDOf(b.Want(t, "404", "HEAD /trimmed", "")))
+
+	good := moment(t)
+	b.remove(last)
+	b.putAll([]string{"pruned", "busy", "native", "trimmed", "undated", "misdated"}, "rubbish")
+
+	want := map[string]string{
+		"pruned": "hide", "native": "hide", "trimmed": "hide", "busy": "none?", "undated": "none?", "misdated": "none?",
+	}
+	require.Equal(t, want, b.rewind(good, "--dry-run").actions())
+
+	s.Hurry(t)
+	s.AwaitDocuments(t, s.IndexURL(), "removedAt", 0)
+	s.AwaitJournal(t)
+	s.DeleteIndices(t, s.Cluster.Index())
+	run(t, s, yes("the store now uses index"), "recover")
+	require.NoError(t, s.Cluster.Resume(t.Context()))
+	await(t, s, yes("^healthy"), "status")
+
+	got := b.rewind(good)
+	require.Equal(t, want, got.actions(), got.Error)
+	require.Zero(t, b.read("pruned"))
+	require.Equal(t, "old", b.read("unhidden").body)
 }
 
 // rewindKeepsLocks rewinds a bucket with object lock, whose quota is full, and whose default a thief has changed.

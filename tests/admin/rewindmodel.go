@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -16,8 +17,8 @@ import (
 )
 
 // rewindModel writes random histories, and notes what the bucket reads as after each write. After a rewind to any of
-// these moments, each key must read the same again, or the command must have named it. The flag -seed chooses
-// other histories.
+// these moments, each key must read the same again. The command may name a key instead only if the version that was
+// current then has been removed since. The flag -seed chooses other histories.
 func rewindModel(t *testing.T, s *suite.Store) {
 	const (
 		numHistories = 4
@@ -63,16 +64,16 @@ type model struct {
 	random *rand.Rand
 	keys   []string
 
-	isEnabled bool            // versioning
-	paths     []string        // of the versions and markers that have IDs
-	mayLack   map[string]bool // the keys of which a version may have been removed
+	isEnabled bool     // versioning
+	paths     []string // of the versions and markers that have IDs
 	moments   []past
 }
 
 // past is what a bucket has read as at one time.
 type past struct {
-	time  string
-	views map[string]view
+	time    string
+	views   map[string]view
+	current map[string]string // the newest version of each key that has one, as in bucket.versions
 }
 
 func newModel(b bucket, random *rand.Rand) *model {
@@ -80,13 +81,31 @@ func newModel(b bucket, random *rand.Rand) *model {
 		"plain", "plain_1", "..", "a//b/../", "猫 '\" $HOME +%20?#", "line\nbreak\x1b[2J", strings.Repeat("long", 250),
 	}
 
-	m := &model{bucket: b, random: random, keys: keys, mayLack: map[string]bool{}}
+	m := &model{bucket: b, random: random, keys: keys}
 	m.noteMoment()
 	return m
 }
 
 func (m *model) noteMoment() {
-	m.moments = append(m.moments, past{time: moment(m.t), views: m.readAll(m.keys)})
+	current := m.newestVersions() // first, because a sweep may remove one at any time
+	m.moments = append(m.moments, past{time: moment(m.t), views: m.readAll(m.keys), current: current})
+}
+
+func (m *model) newestVersions() map[string]string {
+	newest := map[string]string{}
+	highest := map[string]int{}
+	for _, version := range m.versions() {
+		space := strings.LastIndex(version, " ")
+		key := version[:space]
+		number, err := strconv.Atoi(version[space+1:])
+		require.NoError(m.t, err)
+
+		if number > highest[key] {
+			highest[key] = number
+			newest[key] = version
+		}
+	}
+	return newest
 }
 
 // write makes one random change.
@@ -95,36 +114,36 @@ func (m *model) write() {
 	body := fmt.Sprint("body ", m.random.IntN(4)) // few, so that some versions are equal
 	label := fmt.Sprint("label", m.random.IntN(2))
 
-	switch m.random.IntN(16) {
+	switch m.random.IntN(17) {
 	case 0, 1, 2, 3:
-		m.noteVersion(key, m.put(key, body))
+		m.noteVersion(m.put(key, body))
 	case 4, 5:
-		m.noteVersion(key, m.put(key, body, "X-Amz-Meta-A", label, "Cache-Control", label))
+		m.noteVersion(m.put(key, body, "X-Amz-Meta-A", label, "Cache-Control", label))
 	case 6:
-		m.noteVersion(key, m.put(key, body, "X-Amz-Tagging", "a="+label))
+		m.noteVersion(m.put(key, body, "X-Amz-Tagging", "a="+label))
 	case 7:
 		upload, parts := s3.BeginUpload(m.t, m.User, pathOf(key), body)
 		got := m.Want(m.t, "200", "POST "+upload, parts)
-		m.noteVersion(key, pathOf(key)+"?versionId="+s3.IDOf(got))
+		m.noteVersion(pathOf(key) + "?versionId=" + s3.IDOf(got))
 	case 8, 9, 10:
-		m.noteVersion(key, m.hide(key))
+		m.noteVersion(m.hide(key))
 	case 11:
 		m.Store.Put(m.t, m.name+"/plain", []byte(body))
 	case 12:
 		m.Store.Send(m.t, http.MethodDelete, suite.ObjectURL(m.Store.API[0], m.name+"/plain"), nil)
 	case 13:
 		m.removeVersion()
+	case 14:
+		m.prune(key)
 	default:
 		m.changeVersioning()
 	}
 	m.noteMoment()
 }
 
-func (m *model) noteVersion(key, path string) {
+func (m *model) noteVersion(path string) {
 	if m.isEnabled {
 		m.paths = append(m.paths, path)
-	} else {
-		m.mayLack[key] = true // it is a version "null"
 	}
 }
 
@@ -133,12 +152,14 @@ func (m *model) removeVersion() {
 		return
 	}
 
-	path := m.paths[m.random.IntN(len(m.paths))]
-	m.remove(path)
+	m.remove(m.paths[m.random.IntN(len(m.paths))])
+}
 
-	for _, key := range m.keys {
+// prune removes all versions of a key that have IDs.
+func (m *model) prune(key string) {
+	for _, path := range m.paths {
 		if strings.HasPrefix(path, pathOf(key)+"?") {
-			m.mayLack[key] = true
+			m.remove(path)
 		}
 	}
 }
@@ -168,7 +189,9 @@ func (m *model) rewindAndCheck() map[string]string {
 
 		switch {
 		case strings.HasSuffix(actions[key], "?"):
-			require.True(m.t, m.mayLack[key], "%q is named without a reason: %+v", key, got)
+			wasCurrent, hadVersion := then.current[key]
+			isRemoved := hadVersion && !slices.Contains(before, wasCurrent)
+			require.True(m.t, isRemoved, "%q is named without a reason: %+v", key, got)
 			wantCode = 1
 		case slices.ContainsFunc(before, isOfKey): // nothing shows a key that has no version left
 			require.Equal(m.t, then.views[key], m.read(key), "%q at %s: %+v", key, then.time, got)

@@ -38,8 +38,9 @@ type Metadata struct {
 	Assembled bool `json:"assembled,omitempty"`
 
 	// Removed means that this is a tombstone, the placeholder for a removed version: only Version,
-	// Upload and Added are set.
-	Removed bool `json:"removed,omitempty"`
+	// Upload, Added and RemovedTime are set.
+	Removed     bool  `json:"removed,omitempty"`
+	RemovedTime int64 `json:"removedTime,omitempty"` // in milliseconds since 1970; 0 if unknown
 
 	// Set only by VersionForSwap.
 	isForSwap bool

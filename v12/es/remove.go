@@ -23,6 +23,9 @@ type tombstone struct {
 	Upload  string `json:"upload,omitempty"` // so that a retried upload does not add its version again
 	Added   int64  `json:"added,omitempty"`  // so that a recovery does not add the version again
 
+	// RemovedTime tells a rewind until when the version existed. Unlike RemovedAt, it stays forever.
+	RemovedTime int64 `json:"removedTime,omitempty"` // milliseconds since 1970
+
 	// These fields tell the garbage collector that the version's blobs were given up on purpose.
 	// DropLists clears them later.
 	RemovedBlobs []Blob `json:"removedBlobs,omitempty"`
@@ -132,6 +135,7 @@ func (c *Client) swapTombstones(ctx context.Context, actor lock.Actor, versions 
 		}
 
 		doc := newTombstone(version, blobs)
+		doc.RemovedTime = time.Now().UnixMilli()
 		bulk.Add(request.Doc(doc))
 
 		if bulk.EstimatedSizeInBytes() > maxBulkBytes {

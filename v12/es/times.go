@@ -42,6 +42,15 @@ func (m Metadata) AddedAt() time.Time {
 	return m.Modified()
 }
 
+// WasRemovedBy reports whether m is the tombstone of a version that was certainly gone at a time. A
+// removal that seems older than its version has come from a wrong clock, and proves nothing.
+func (m Metadata) WasRemovedBy(moment time.Time) bool {
+	if m.RemovedTime == 0 || m.RemovedTime < m.Added {
+		return false
+	}
+	return !time.UnixMilli(m.RemovedTime).After(moment)
+}
+
 // AddDated is like Add, but calls Date before each attempt.
 func (c *Client) AddDated(ctx context.Context, metadata Metadata) (int64, error) {
 	ctx, cancel := WithAddTimeout(ctx)

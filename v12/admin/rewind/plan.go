@@ -97,41 +97,6 @@ func (r *Rewind) planBatch(ctx context.Context, batch []History, do func([]Step)
 	return do(steps)
 }
 
-// readTombstones finds out whether each old version was the newest at the time. A removed version
-// leaves a tombstone with its number and its time, which no list shows. Times grow with the
-// numbers, so it is enough to look at the number after that of the old version.
-func (r *Rewind) readTombstones(ctx context.Context, batch []History) error {
-	var histories []*History
-	var versions []es.Metadata
-	for i, history := range batch {
-		if history.problem == nil && history.lowestLater != history.Old.Version+1 {
-			histories = append(histories, &batch[i])
-			versions = append(versions, history.Old)
-		}
-	}
-
-	successors, err := r.Store.Metadata.Successors(ctx, versions)
-	if err != nil {
-		return err
-	}
-
-	for i, history := range histories {
-		next := successors[i]
-
-		switch {
-		case next.Err != nil:
-			history.problem = next.Err
-		case next.Removed:
-			history.lacksVersion = !next.AddedAt().After(r.To) // also if its time is unknown
-		case next.Version != 0:
-			history.problem = errChanged // it is newer than the list
-		case history.lowestLater != 0:
-			history.lacksVersion = true // somebody has deleted its document
-		}
-	}
-	return nil
-}
-
 // readTags puts the current tags into the versions that may be copied or compared.
 func (r *Rewind) readTags(ctx context.Context, batch []History) error {
 	var histories []*History

@@ -4,7 +4,8 @@
 // old content back from a new version that names the same blobs. A key that did not exist gets a
 // delete marker. No byte is copied, history and locks stay, and a rewind can itself be rewound.
 //
-// step.go decides what one key needs. plan.go reads the keys, and apply.go adds the versions.
+// step.go decides what one key needs. plan.go and tombstones.go read the keys, and apply.go adds the
+// versions.
 package rewind
 
 import (
@@ -43,7 +44,7 @@ type History struct {
 	Old     es.Metadata // the newest that had been added by the time; if there is none, it has the number 0
 	Count   int64       // of all versions that remain
 
-	// lacksVersion means that a version of that time, and later than Old, has been removed.
+	// lacksVersion means that a version later than Old may have existed at the time, and is removed.
 	lacksVersion bool
 
 	lowestLater int64 // the lowest number among the remaining versions after the time, or 0
