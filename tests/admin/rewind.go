@@ -225,6 +225,30 @@ func rewindKnowsRemovals(t *testing.T, s *suite.Store) {
 	require.Equal(t, "old", b.read("unhidden").body)
 }
 
+// rewindSparesFormerBucket creates a bucket with the name of a deleted one. Its owner must get the former objects only
+// if the operator confirms that.
+func rewindSparesFormerBucket(t *testing.T, s *suite.Store) {
+	s = s.Quiet(t)
+	b := newBucket(t, s)
+	b.put("key", "secret")
+	former := moment(t)
+	b.hide("key")
+	b.Want(t, "204", "DELETE ", "")
+
+	b.Want(t, "200", "PUT ", "")
+	b.setVersioning("Enabled")
+
+	refusal := no("was created at .* former bucket.*--same-owner")
+	run(t, s, refusal, b.rewindArgs(former)...)
+	run(t, s, refusal, b.rewindArgs(former, "--dry-run")...)
+	run(t, s, refusal, b.rewindArgs(former, "--allow-empty", "--accept-removals")...)
+	run(t, s, yes("brought back: +0"), b.rewindArgs(moment(t), "--allow-empty")...)
+	require.Zero(t, b.read("key"))
+
+	run(t, s, yes("brought back: +1 "), b.rewindArgs(former, "--same-owner")...)
+	require.Equal(t, "secret", b.read("key").body)
+}
+
 // rewindKeepsLocks rewinds a bucket with object lock, whose quota is full, and whose default a thief has changed.
 func rewindKeepsLocks(t *testing.T, s *suite.Store) {
 	s = s.Quiet(t)

@@ -59,6 +59,7 @@ func Tests() []suite.Test {
 		{Name: "RewindRefuses", Run: rewindRefuses, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "RewindNamesDoubts", Run: rewindNamesDoubts, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "RewindKnowsRemovals", Run: rewindKnowsRemovals, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "RewindSparesFormerBucket", Run: rewindSparesFormerBucket, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "RewindKeepsLocks", Run: rewindKeepsLocks, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "RewindBesideRules", Run: rewindBesideRules, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "RewindBesideKeepVersions", Run: rewindBesideKeepVersions, Needs: suite.OwnStore | suite.Simulated},

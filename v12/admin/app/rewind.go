@@ -24,6 +24,7 @@ type rewinding struct {
 	toText         string
 	allowEmpty     bool
 	acceptRemovals bool
+	sameOwner      bool
 
 	job    *rewind.Rewind
 	result rewound
@@ -68,6 +69,8 @@ func (a *admin) rewindCommand() *cobra.Command {
 	flags.BoolVar(&r.allowEmpty, "allow-empty", false, "accept a time without objects, and hide all keys")
 	flags.BoolVar(&r.acceptRemovals, "accept-removals", false,
 		"go on although lifecycle rules or KEEP_VERSIONS may remove the hidden versions")
+	flags.BoolVar(&r.sameOwner, "same-owner", false,
+		"accept a time before the bucket was created: the objects of that time belong to its owner")
 	r.addFlags(cmd)
 
 	return cmd
@@ -128,6 +131,14 @@ func (r *rewinding) newJob(
 	if bucket.Versioning != "Enabled" {
 		return nil, fmt.Errorf("versioning is not enabled in bucket %s, so new versions would replace the current ones: "+
 			`enable it with "aws s3api put-bucket-versioning", and run this again`, name)
+	}
+
+	// The hidden versions of a deleted bucket stay for a while, under the same names.
+	created := bucket.Created.Truncate(time.Millisecond) // as exact as the times of versions
+	if to.Before(created) && !r.sameOwner {
+		return nil, fmt.Errorf("bucket %s was created at %s, so the objects of %s may be those of a former bucket: "+
+			"choose a later time, or add --same-owner if they belong to account %q, as after some recoveries",
+			name, created.In(to.Location()).Format(time.RFC3339Nano), r.toText, bucket.Owner)
 	}
 
 	return &rewind.Rewind{
