@@ -103,7 +103,7 @@ func lostObjectReturns(t *testing.T, s *suite.Store) {
 	require.NoError(t, s.Cluster.Resume(t.Context()))
 
 	await(t, s, no(`(?s)"When objects are lost".*\nlost +1 +"photo"`), "at-risk")
-	await(t, s, no("Bring back their disks"), "ok-to-stop", replaced[0].Address)
+	await(t, s, no("Bring back their disks.*gostore-admin repair"), "ok-to-stop", replaced[0].Address)
 
 	_, err := s.Cluster.AddData(s.NewAddress(t), "STORE_ROOT="+replaced[0].Root+"-old")
 	require.NoError(t, err)

@@ -130,6 +130,7 @@ func (a *admin) root() *cobra.Command {
 	root.AddCommand(a.enableCommand())
 	root.AddCommand(a.lockCommand())
 	root.AddCommand(a.rewindCommand())
+	root.AddCommand(a.repairCommand())
 	root.AddCommand(a.recoverCommand())
 
 	// For an unknown shell or topic, cobra would print the help and succeed.
@@ -157,9 +158,10 @@ func checkTopic(help *cobra.Command, args []string) error {
 
 // How many arguments a command takes, for newCommand.
 const (
-	noArgs  = 0
-	oneArg  = 1
-	twoArgs = 2
+	noArgs    = 0
+	oneArg    = 1
+	twoArgs   = 2
+	threeArgs = 3
 )
 
 // action is the function that runs a command.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gostore/chapter12/apiservice/erasure"
 	"gostore/chapter12/apiservice/gate"
 	"gostore/chapter12/apiservice/heartbeat"
 	"gostore/chapter12/apiservice/leases"
@@ -25,13 +26,14 @@ import (
 	"gostore/common/service"
 )
 
-// connection has the parts of an API service that a command needs to change versions.
+// connection has the parts of an API service that a command needs to change versions or shards.
 type connection struct {
-	store   *buckets.Store
-	leases  *leases.Client
-	gate    *gate.Gate
-	clocks  *clock.Watcher
-	clients *service.Group
+	store    *buckets.Store
+	leases   *leases.Client
+	repairer *erasure.Repairer
+	gate     *gate.Gate
+	clocks   *clock.Watcher
+	clients  *service.Group
 }
 
 // connect returns a connection that has passed admit. The caller must close it.
@@ -59,16 +61,23 @@ func (a *admin) connect(ctx context.Context) (*connection, error) {
 	dataClient.Dial = a.env.Network.Dial
 	dataClient.Store = metadata.StoreID
 
+	shardClient, err := erasure.NewClient(dataClient.WithReserve(objectstream.HalfReserve), quiet)
+	if err != nil {
+		metadata.Close()
+		return nil, err
+	}
+
 	monitor := heartbeat.NewMonitor(broker).WithRollCall()
 	dataServices := members.New(monitor, metadata.Document("map"), nil, quiet) // invites no disk
 	locator := locate.NewLocator(broker, dataServices, dataClient.Client, metrics.New().Locates(), quiet)
 
 	c := &connection{
-		store:   &buckets.Store{Metadata: metadata},
-		leases:  leases.New(locator, dataServices.Live, dataClient, metadata),
-		gate:    gate.New(metadata, dataServices),
-		clocks:  clock.NewWatcher(dataServices, dataClient.Date, quiet),
-		clients: service.NewGroup(context.WithoutCancel(ctx)),
+		store:    &buckets.Store{Metadata: metadata},
+		leases:   leases.New(locator, dataServices.Live, dataClient, metadata),
+		repairer: erasure.NewRepairer(shardClient, locator, dataServices, metrics.New().Repaired(), quiet),
+		gate:     gate.New(metadata, dataServices),
+		clocks:   clock.NewWatcher(dataServices, dataClient.Date, quiet),
+		clients:  service.NewGroup(context.WithoutCancel(ctx)),
 	}
 	c.leases.CheckClock = c.checkClock
 	c.leases.ApplyDefault = buckets.Defaults{Store: c.store, Now: c.clocks.AtMost}.Apply

@@ -190,8 +190,8 @@ func (o *Outage) advice(safety plan.Safety) string {
 	case o.cluster.unreadable.Any():
 		return `their shards may be in a directory that cannot be read: "gostore-admin status" names it`
 	default:
-		return `"gostore-admin at-risk" lists them as lost. Bring back their disks, or store the same bytes again: ` +
-			`see "When objects are lost" in docs/operations.md`
+		return `"gostore-admin at-risk" lists them as lost. Bring back their disks, ` +
+			`or give their files to "gostore-admin repair": see "When objects are lost" in docs/operations.md`
 	}
 }
 

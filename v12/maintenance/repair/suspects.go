@@ -116,8 +116,8 @@ func (r *Repairer) isDoubted(began time.Time) bool {
 	return r.parts.APIServices.LastDegraded().After(began)
 }
 
-// VerifyLost reads the blobs that were lost to corruption from time to time, until ctx is done. A
-// PUT of the same bytes replaces their files, and no count can see that. It may run concurrently
+// VerifyLost reads the blobs that were lost to corruption from time to time, until ctx is done. The
+// command "admin repair" replaces their files, and no count can see that. It may run concurrently
 // with Run.
 func (r *Repairer) VerifyLost(ctx context.Context) {
 	for ctx.Err() == nil {
