@@ -72,6 +72,11 @@ func TestExitCodes(t *testing.T) {
 		"rewind backup --to yesterday":       2,
 		"rewind b --to 2027-01-31T02:00:00Z": 1,
 
+		"repair photo 1":            2,
+		"repair photo 0 file":       2,
+		"repair photo 1-abc file":   2,
+		"repair photo 1 /not/there": 1,
+
 		"lock":                               2,
 		"lock shorten backup":                2,
 		"lock extend backup":                 2,

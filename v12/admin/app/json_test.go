@@ -31,6 +31,7 @@ func TestJSONFields(t *testing.T) {
 		describeJSON("recover ", reflect.TypeFor[outcome]()),
 		describeJSON("rewind ", reflect.TypeFor[rewound]()),
 		describeJSON("rewind .keys", reflect.TypeFor[[]rewoundKey]()),
+		describeJSON("repair ", reflect.TypeFor[repaired]()),
 		describeJSON("lock extend ", reflect.TypeFor[extended]()),
 		describeJSON("lock extend .versions", reflect.TypeFor[[]extendedVersion]()),
 	)

@@ -111,6 +111,7 @@ type object struct {
 // longer a member. So the report calls a blob lost although that disk may have its shards.
 const lostNote = `
 "lost" means that the last count found too few intact shards. A disk that has left the store may have more.
+If you have the object's file, "gostore-admin repair NAME VERSION FILE" brings the version back.
 Before you remove a version or erase a disk, read "When objects are lost" in docs/operations.md.`
 
 // examineRisks answers "admin at-risk". It refuses unless all objects are safe, and returns the
