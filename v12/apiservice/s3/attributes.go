@@ -98,7 +98,7 @@ type objectPart struct {
 // partsAttribute returns the requested page of a version's parts, or nil if the version was not
 // uploaded in parts.
 func (s *Service) partsAttribute(r *request, version es.Metadata) (*objectParts, error) {
-	sizes := partSizes(version)
+	sizes := buckets.PartSizes(version)
 
 	limit, err := parseNumberUpTo("X-Amz-Max-Parts", r.Header.Get("X-Amz-Max-Parts"), maxKeys)
 	if err != nil {

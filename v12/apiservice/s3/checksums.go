@@ -2,10 +2,6 @@ package s3
 
 import (
 	"context"
-	"crypto/md5"
-	"crypto/sha1"
-	"crypto/sha256"
-	"crypto/sha512"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/xml"
@@ -17,28 +13,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
-	"github.com/minio/crc64nvme"
-	"github.com/zeebo/xxh3"
-
+	"gostore/chapter12/checksums"
 	"gostore/chapter12/es"
 )
-
-// algorithms has the checksums that clients may send, by the last part of the header's name.
-//
-//nolint:gochecknoglobals // never changes
-var algorithms = map[string]func() hash.Hash{
-	"Crc32":     func() hash.Hash { return crc32.NewIEEE() },
-	"Crc32c":    func() hash.Hash { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) },
-	"Crc64nvme": func() hash.Hash { return crc64nvme.New() },
-	"Md5":       md5.New,
-	"Sha1":      sha1.New,
-	"Sha256":    sha256.New,
-	"Sha512":    sha512.New,
-	"Xxhash64":  func() hash.Hash { return xxhash.New() },
-	"Xxhash3":   func() hash.Hash { return xxh3.New() },
-	"Xxhash128": func() hash.Hash { return xxh3.New128() },
-}
 
 const (
 	checksumPrefix     = "X-Amz-Checksum-" // followed by the algorithm, it is the name of a header
@@ -52,10 +29,10 @@ const (
 	composite  = "COMPOSITE"   // the checksum of the parts' checksums, then "-" and their number
 )
 
-func isAlgorithm(name string) bool { return algorithms[name] != nil }
+func isAlgorithm(name string) bool { return checksums.Algorithms[name] != nil }
 
 // newHash starts a checksum. The algorithm must be known.
-func newHash(algorithm string) hash.Hash { return algorithms[algorithm]() }
+func newHash(algorithm string) hash.Hash { return checksums.Algorithms[algorithm]() }
 
 // base64Sum returns the checksum of what was written to hasher, in base64.
 func base64Sum(hasher hash.Hash) string {
@@ -183,7 +160,7 @@ func verifyObjectChecksum(requestHeader http.Header, versionHeaders map[string]s
 			checksumTypeHeader, wantType, gotType)
 	}
 
-	for algorithm := range algorithms {
+	for algorithm := range checksums.Algorithms {
 		want := withoutPartCount(requestHeader.Get(checksumPrefix + algorithm))
 		got := withoutPartCount(versionHeaders[checksumPrefix+algorithm])
 		if want == "" || got == "" { // see verifyUnannounced
@@ -198,7 +175,7 @@ func verifyObjectChecksum(requestHeader http.Header, versionHeaders map[string]s
 
 // algorithmOf returns the algorithm and the type of a version's checksum, or "".
 func algorithmOf(version es.Metadata) (algorithm, checksumType string) {
-	for name := range algorithms {
+	for name := range checksums.Algorithms {
 		if version.Headers[checksumPrefix+name] != "" {
 			return name, version.Headers[checksumTypeHeader]
 		}

@@ -24,7 +24,7 @@ const (
 
 // Headers of a version that a multipart upload has added.
 const (
-	partSizesHeader = "X-Amz-Mp-Parts"
+	partSizesHeader = buckets.PartSizesHeader
 	uploadIDHeader  = "X-Amz-Mp-Id"
 )
 

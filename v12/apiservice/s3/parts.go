@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
 )
@@ -32,23 +33,6 @@ func formatPartSizes(parts []es.Metadata) string {
 	return strings.Join(runs, ",")
 }
 
-// partSizes returns the sizes of a version's parts, or nil if it was not uploaded in parts.
-func partSizes(version es.Metadata) []int64 {
-	var sizes []int64
-	for run := range strings.SplitSeq(version.Headers[partSizesHeader], ",") {
-		var size int64
-		var count uint16
-		if _, err := fmt.Sscanf(run, "%dx%d", &size, &count); err != nil {
-			return nil
-		}
-
-		for range count {
-			sizes = append(sizes, size)
-		}
-	}
-	return sizes
-}
-
 // noPart is the part number of a GET that asks for no particular part.
 const noPart = 0
 
@@ -68,7 +52,7 @@ func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, num
 		return refuse("InvalidRequest", "a request can have a range or a partNumber, not both")
 	}
 
-	sizes := partSizes(version)
+	sizes := buckets.PartSizes(version)
 	if sizes == nil {
 		sizes = []int64{version.Size}
 	} else {
@@ -98,7 +82,7 @@ func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, num
 // piece (a blob in the list that makes up the object), after the last byte of the object. No GET
 // reaches that piece, and it is repaired, copied and removed with the others. The header
 // partChecksumsHeader says that it exists, and names the algorithm.
-const partChecksumsHeader = "X-Amz-Mp-Checksums"
+const partChecksumsHeader = buckets.PartChecksumsHeader
 
 // appendChecksumPiece stores the checksums of the parts as a blob, and appends it to pieces. If the
 // client has chosen no algorithm or the object is empty, it removes partChecksumsHeader instead.
