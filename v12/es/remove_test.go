@@ -141,8 +141,8 @@ func TestDropLists(t *testing.T) {
 	require.NoError(t, c.References().DropLists(ctx, later, keeping("b")))
 	require.Equal(t, sizesOf("a", "b"), removed(t, c, "a", "b", ""))
 	require.NoError(t, c.References().DropLists(ctx, later, keeping()))
-	require.Contains(t, s.send(t, http.MethodGet, "/@/_doc/large_1", ""),
-		`"_source":{"version":1,"removed":true,"upload":"u"}`)
+	require.Regexp(t, `"_source":{"version":1,"removed":true,"upload":"u","removedTime":\d+}`,
+		s.send(t, http.MethodGet, "/@/_doc/large_1", ""))
 	requireUnavailable(t, errorOf(c.Blobs(ctx, versions[0])), "removed meanwhile")
 	require.NoError(t, c.RemoveVersions(ctx, versions[0]), "without a list")
 }
