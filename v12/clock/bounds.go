@@ -10,7 +10,7 @@ import (
 
 // A lock must neither end early nor begin in the past, even if this machine's clock is wrong by less
 // than Tolerance. So it ends by a lower bound of the time, and begins by an upper bound. While the
-// clocks agree to a few seconds, both bounds are simply the time of our clock.
+// clocks agree to a few seconds, and the store has no Lag, both bounds are the time of our clock.
 
 // resolution is how precisely a data service tells its time. It rounds down.
 const resolution = time.Second
@@ -22,8 +22,7 @@ var errDisputed = httpd.Unavailable("the clocks of the store's machines disagree
 // our clock. It waits like Check.
 func (w *Watcher) AtLeast() time.Time {
 	comparison := w.continued().Comparison
-	now := time.Now()
-	return earlier(comparison.AtLeast(now), w.Steady.At(now))
+	return comparison.AtLeast(time.Now())
 }
 
 // AtMost returns a time that has not passed yet. The error is a 503 if the clocks disagree, and no
@@ -49,8 +48,8 @@ func (w *Watcher) AtMost() (time.Time, error) {
 	return later(bound, earlierBound), nil
 }
 
-// AtLeast returns the time that our clock and most data services have reached, or the zero time if
-// the comparison does not confirm our clock. now is a result of time.Now.
+// AtLeast returns the time that our clock and most data services have reached, less their Lag, or
+// the zero time if the comparison does not confirm our clock. now is a result of time.Now.
 func (c Comparison) AtLeast(now time.Time) time.Time {
 	if !c.IsConfirmed() {
 		return time.Time{}
@@ -60,7 +59,7 @@ func (c Comparison) AtLeast(now time.Time) time.Time {
 	reached := time.Duration(sorted[len(sorted)-c.Majority()])
 
 	theirs := c.countTo(now).Add(min(reached+resolution, 0))
-	return earlier(theirs, now.Round(0))
+	return earlier(theirs, now.Round(0)).Add(-c.Lag())
 }
 
 // AtMost returns the time that neither our clock nor most data services have passed. now is a result

@@ -1,13 +1,13 @@
 // Package clock notices a wrong wall clock, in two ways. A Comparison finds a clock that differs
-// from those of the data services. Steady finds one that has jumped ahead, even if they all run on
-// this machine and have jumped with it.
+// from those of the data services. Their Steady times show a clock that has jumped ahead, even if
+// they all run on this machine and have jumped with it, or have booted with it.
 //
 // Which clock to use for what:
 //
 //   - How long something has taken in this process: time.Since, which uses the monotonic clock.
 //   - The time to store with a version or an upload: time.Now, after Watcher.Check.
-//   - Whether a stored time is old, so that something expires: Steady.Now. Before anything is removed
-//     for its age, a new Comparison must confirm our clock.
+//   - Whether a stored time is old, so that something expires: time.Now less Comparison.Lag. Before
+//     anything is removed for its age, a new Comparison must confirm our clock.
 //   - Whether a lock has ended: Watcher.AtLeast. When one begins: Watcher.AtMost.
 //   - Whether a shard is in use: no wall clock, but the monotonic one of its data service.
 package clock
@@ -58,14 +58,16 @@ func (o Offset) String() string {
 	return amount + " ahead of"
 }
 
-// DateFunc asks the data service at address for its time.
-type DateFunc func(ctx context.Context, address string) (time.Time, error)
+// DateFunc asks the data service at address for the time of its wall clock, and for the Lag of its
+// Steady time.
+type DateFunc func(ctx context.Context, address string) (date time.Time, lag time.Duration, err error)
 
 // Comparison says how the clocks of the data services differ from ours.
 type Comparison struct {
 	Began   time.Time
-	Offsets map[string]Offset // from our clock, by address; only of those that have responded
-	Voters  int               // how many data services there are, including the silent ones
+	Offsets map[string]Offset        // from our clock, by address; only of those that have responded
+	Lags    map[string]time.Duration // of their steady times, by the same addresses
+	Voters  int                      // how many data services there are, including the silent ones
 
 	numAsked int
 }
@@ -91,6 +93,7 @@ func compareUntil(ctx context.Context, dataServices DataServices, date DateFunc,
 	c := Comparison{
 		Began:    time.Now(),
 		Offsets:  map[string]Offset{},
+		Lags:     map[string]time.Duration{},
 		Voters:   max(len(addresses), len(members)),
 		numAsked: len(addresses),
 	}
@@ -99,7 +102,7 @@ func compareUntil(ctx context.Context, dataServices DataServices, date DateFunc,
 	var requests sync.WaitGroup
 	for _, address := range addresses {
 		requests.Go(func() {
-			offset, err := offsetOf(ctx, address, date, c.Began)
+			offset, lag, err := askOne(ctx, address, date, c.Began)
 			if err != nil {
 				return
 			}
@@ -108,6 +111,7 @@ func compareUntil(ctx context.Context, dataServices DataServices, date DateFunc,
 			defer mu.Unlock()
 
 			c.Offsets[address] = offset
+			c.Lags[address] = lag
 			if c.IsConfirmed() {
 				confirmed()
 			}
@@ -118,19 +122,20 @@ func compareUntil(ctx context.Context, dataServices DataServices, date DateFunc,
 	return c
 }
 
-// offsetOf returns how far the clock of a data service is ahead of ours, which has shown began.
-func offsetOf(ctx context.Context, address string, date DateFunc, began time.Time) (Offset, error) {
-	theirs, err := date(ctx, address)
+// askOne returns how far the clock of a data service is ahead of ours, which has shown began, and
+// the lag of its steady time.
+func askOne(ctx context.Context, address string, date DateFunc, began time.Time) (Offset, time.Duration, error) {
+	theirs, lag, err := date(ctx, address)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 
 	// Use the wall clock, so that a jump of ours discards the response too.
 	delay := time.Since(began.Round(0))
 	if delay.Abs() > maxDelay {
-		return 0, fmt.Errorf("the response has taken %v", delay)
+		return 0, 0, fmt.Errorf("the response has taken %v", delay)
 	}
-	return Offset(theirs.Sub(began)), nil
+	return Offset(theirs.Sub(began)), lag, nil
 }
 
 // Majority returns how many data services must agree to decide what time it is.
@@ -152,6 +157,18 @@ func (c Comparison) NumAgreeing() int {
 // IsConfirmed reports whether most data services agree with our clock.
 func (c Comparison) IsConfirmed() bool {
 	return c.NumAgreeing() >= c.Majority()
+}
+
+// Lag returns how far the store's time is behind the wall clock. That is the steady time which most
+// data services have reached, or all that have responded if they are too few.
+func (c Comparison) Lag() time.Duration {
+	sorted := slices.Sorted(maps.Values(c.Lags))
+	if len(sorted) == 0 {
+		return 0
+	}
+
+	count := min(c.Majority(), len(sorted))
+	return sorted[count-1]
 }
 
 // Median returns the offset in the middle, or 0 if there is none. If most data services agree with

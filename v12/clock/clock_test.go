@@ -48,7 +48,7 @@ func (s *store) Map() *placement.Map {
 	return placement.NewMap(changes)
 }
 
-func (s *store) date(ctx context.Context, address string) (time.Time, error) {
+func (s *store) date(ctx context.Context, address string) (time.Time, time.Duration, error) {
 	i, err := strconv.Atoi(address)
 	if s.offsets[i] == hung {
 		<-ctx.Done()
@@ -57,7 +57,7 @@ func (s *store) date(ctx context.Context, address string) (time.Time, error) {
 	if s.offsets[i] == silent {
 		err = errors.New("no response")
 	}
-	return time.Now().Add(s.offsets[i]), err
+	return time.Now().Add(s.offsets[i]), 0, err
 }
 
 // watcher returns a watcher that runs until the test ends.
@@ -125,9 +125,9 @@ func TestRestartEndsNoRefusal(t *testing.T) {
 // TestOldResponseIsNoClock freezes the process while the responses arrive.
 func TestOldResponseIsNoClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		late := func(context.Context, string) (time.Time, error) {
+		late := func(context.Context, string) (time.Time, time.Duration, error) {
 			time.Sleep(time.Hour)
-			return time.Now(), nil
+			return time.Now(), 0, nil
 		}
 		require.Empty(t, Compare(t.Context(), &store{make([]time.Duration, 3)}, late).Offsets)
 	})

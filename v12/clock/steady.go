@@ -1,74 +1,61 @@
 package clock
 
-import (
-	"sync"
-	"time"
+import "time"
+
+// A machine that was off for a month looks like one that has booted with a date a month ahead. So a
+// data service believes neither at once. It saves a steady time, which follows the wall clock only as
+// fast as the monotonic clock shows time passing. Locks end, and things expire, by the steady time.
+
+const (
+	// catchUpSpeed is how much faster than real time a steady time runs while it is behind. With 2,
+	// a date that is wrong for a minute costs a lock a minute.
+	catchUpSpeed = 2
+	// trialTime is how long a data service must run with a date before it believes that date.
+	// Otherwise one boot in 1970 would leave it behind for decades.
+	trialTime = 7 * 24 * time.Hour
 )
 
-// Steady tells the time for deciding whether something is old. It follows the wall clock, unless
-// that has run ahead of the monotonic clock by more than Tolerance, in one jump or in many.
-//
-// Never store its time. A machine that has slept looks the same as one whose clock has jumped, and
-// then the wall clock is right.
-//
-// Steady is safe for concurrent use.
+// Steady is a steady time, in the form in which it is saved. It is never ahead of the wall clock.
 type Steady struct {
-	mu       sync.Mutex
-	accepted time.Time // a reading of both clocks
+	Time time.Time `json:"time"`
+
+	// Claim is what the wall clock has shown Tried ago, plus Tried. It becomes Time after trialTime.
+	// A jump during the trial does not change it, and so gets a trial of its own.
+	Claim time.Time     `json:"claim"`
+	Tried time.Duration `json:"tried"`
 }
 
-// NewSteady returns a clock that accepts the present time.
-func NewSteady() *Steady {
-	return &Steady{accepted: time.Now()}
+// Advance returns the steady time after the monotonic clock has shown that some time has passed.
+//
+// If the wall clock has gone back, the steady time follows at once. New versions get that earlier
+// time, and must not become old when the clock is corrected.
+func (s Steady) Advance(passed time.Duration, wall time.Time) Steady {
+	wall = wall.Round(0) // strips the monotonic reading
+	s.Time = earlier(s.Time.Add(catchUpSpeed*passed), wall)
+	s.Claim = earlier(s.Claim.Add(passed), wall)
+	s.Tried += passed
+
+	if s.Tried >= trialTime {
+		s.Time = later(s.Time, s.Claim)
+	}
+	if !s.Claim.After(s.Time) {
+		s.Claim = wall
+		s.Tried = 0
+	}
+	return s
 }
 
-// Now returns the time, which is never later than that of the wall clock.
-func (s *Steady) Now() time.Time {
-	return s.At(time.Now())
+// Confirm returns the steady time after the operator has said that a time has come.
+func (s Steady) Confirm(confirmed, wall time.Time) Steady {
+	s.Time = later(s.Time, confirmed.Round(0))
+	return s.Advance(0, wall)
 }
 
-// At returns what Now would have returned in place of a result of time.Now.
-func (s *Steady) At(now time.Time) time.Time {
-	return now.Round(0).Add(-s.jumpAt(now))
-}
-
-// Jump returns how far the wall clock has run ahead, or 0 if that is tolerable.
-func (s *Steady) Jump() Offset {
-	return Offset(s.jumpAt(time.Now()))
-}
-
-func (s *Steady) jumpAt(now time.Time) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	jump := gain(s.accepted, now)
-	if jump <= Tolerance {
+// Lag returns how far s is behind the wall clock, or 0 if that is tolerable, as after a quick reboot.
+func (s Steady) Lag(wall time.Time) time.Duration {
+	lag := wall.Sub(s.Time)
+	if lag <= Tolerance {
 		return 0
 	}
-	return jump
-}
-
-// Accept takes the present time of the wall clock as right.
-func (s *Steady) Accept() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.accepted = time.Now()
-}
-
-// AcceptIfEarlier accepts a result of time.Now if the wall clock had gone back by then. What is
-// stored from now on has that earlier time, so a jump ahead must count from there.
-func (s *Steady) AcceptIfEarlier(now time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if gain(s.accepted, now) < 0 {
-		s.accepted = now
-	}
-}
-
-// gain returns how much more time has passed on the wall clock than on the monotonic clock, between
-// two results of time.Now.
-func gain(from, to time.Time) time.Duration {
-	onWallClock := to.Round(0).Sub(from) // Round(0) strips the monotonic reading
-	return onWallClock - to.Sub(from)
+	return lag
 }

@@ -24,8 +24,6 @@ var errUnconfirmed = errors.New("too few data services confirm the time")
 // Watcher compares this machine's clock with those of the data services, whenever the last
 // comparison is too old. It is safe for concurrent use.
 type Watcher struct {
-	Steady *Steady
-
 	// Grace is how long a comparison waits for the other data services, once a majority has confirmed
 	// our clock. Lower it before Run if requests wait for comparisons.
 	Grace time.Duration
@@ -50,7 +48,7 @@ type result struct {
 // NewWatcher returns a watcher that has not compared the clocks yet. The methods that wait for a
 // comparison need Run.
 func NewWatcher(dataServices DataServices, date DateFunc, log *slog.Logger) *Watcher {
-	w := &Watcher{Steady: NewSteady(), Grace: timeout, dataServices: dataServices, date: date, log: log}
+	w := &Watcher{Grace: timeout, dataServices: dataServices, date: date, log: log}
 	w.check = fresh.NewCheck(w.compare, maxAge)
 	w.latest.Store(&result{})
 	return w
@@ -121,6 +119,13 @@ func (r *result) hasJumped() bool {
 	return gain(r.Began, time.Now()).Abs() > maxDelay
 }
 
+// gain returns how much more time has passed on the wall clock than on the monotonic clock, between
+// two results of time.Now.
+func gain(from, to time.Time) time.Duration {
+	onWallClock := to.Round(0).Sub(from) // Round(0) strips the monotonic reading
+	return onWallClock - to.Sub(from)
+}
+
 // continued is like current, for callers that ask for each request, or each of many versions.
 func (w *Watcher) continued() *result {
 	if !w.isValid(w.latest.Load()) {
@@ -171,9 +176,6 @@ func (w *Watcher) compare(ctx context.Context) error {
 
 	if len(comparison.Offsets) >= comparison.Majority() {
 		w.answered.Store(&comparison)
-	}
-	if comparison.IsConfirmed() {
-		w.Steady.AcceptIfEarlier(comparison.Began)
 	}
 
 	current := &result{Comparison: comparison, ownOffset: comparison.OwnOffset()}

@@ -83,7 +83,14 @@ func (r *Recovery) stricterLock(ctx context.Context, journaled, indexed es.Metad
 		return lock.Lock{}, fmt.Errorf("version %d of %q has two locks, and too few data services confirm the time "+
 			"to choose one: correct the clock of this machine, and try again", journaled.Version, journaled.Name)
 	}
-	return lock.Stricter(a, b, now), nil
+
+	stricter := lock.Stricter(a, b, now)
+	if stricter != lock.Stricter(a, b, now.Add(r.clocks.Lag())) {
+		return lock.Lock{}, fmt.Errorf("version %d of %q has two locks, and the store has not seen the time pass "+
+			`in which one has ended: check the date, run "gostore-admin confirm-date YYYY-MM-DD", and try again`,
+			journaled.Version, journaled.Name)
+	}
+	return stricter, nil
 }
 
 // noteLock tells the operator about a lock. Like losses, further ones go to the log.

@@ -221,7 +221,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	objectService.TimeReached = clocks.AtLeast
 	uploadService := uploads.New(blobs, esClient, leaseClient, uploads.Config{
 		MaxIdle:  cfg.uploadAge,
-		Now:      clocks.Steady.Now,
+		Now:      clocks.AtLeast,
 		SpoolDir: cfg.spoolDir,
 		Quotas:   quotas,
 

@@ -222,7 +222,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 
 	clocks := clock.NewWatcher(dataServices, dataClient.Date, log)
-	wallClock := &gc.WallClock{DataServices: dataServices, Date: dataClient.Date, Steady: clocks.Steady}
+	wallClock := &gc.WallClock{DataServices: dataServices, Date: dataClient.Date}
 	sweeper := lifecycle.NewSweeper(metadata, wallClock.Now, cfg.gc.UploadAge, cfg.day, log)
 	sweeper.Stamp = wallClock.Stamp
 	sweeper.TimeReached = clocks.AtLeast
@@ -462,7 +462,6 @@ func (p *program) start(ctx context.Context) error {
 
 	p.clients.Go(p.state.Run)
 	p.clients.Go(p.commands.Run)
-	p.clocks.Steady.Accept() // a handover accepts a jump of the clock, as a restart does
 	p.collector.CheckDownSince(ctx)
 	return nil
 }

@@ -12,17 +12,16 @@ import (
 // Other processes note when an upload was used or a version was added, so only a wall clock can
 // tell the age. If ours were a year ahead, everything would expire. So each pass first compares our
 // clock with those of the data services. They may share our machine, and jump with our clock. So
-// ages also leave out a jump ahead: see clock.Steady.
+// ages also leave out the time that they have not seen pass: see clock.Steady.
 
 // WallClock tells the time only if most data services confirm it. It is not safe for concurrent
 // use.
 type WallClock struct {
 	DataServices clock.DataServices
 	Date         clock.DateFunc
-	Steady       *clock.Steady
 
 	checkedAt time.Time // when the latest check began; zero if it has failed
-	steadyAt  time.Time // the same moment, according to Steady
+	steadyAt  time.Time // the same moment, in the store's time
 }
 
 // Now returns the time that decides whether something is old. It counts from the latest check with
@@ -74,7 +73,7 @@ func (w *WallClock) check(ctx context.Context) error {
 	}
 
 	w.checkedAt = comparison.Began
-	w.steadyAt = w.Steady.At(comparison.Began)
+	w.steadyAt = comparison.Began.Round(0).Add(-comparison.Lag())
 	return nil
 }
 
@@ -95,14 +94,15 @@ func (c *Collector) checkClock(ctx context.Context) error {
 	return nil
 }
 
-// CheckDownSince forgets since when data services have been down, if the clock is wrong or was
-// wrong when the report was saved. Then each is expected back for the full DEAD_AGE again.
-// Call CheckDownSince once, after loading the report. From then on the waits use the monotonic
-// clock.
+// CheckDownSince forgets since when data services have been down, if the clock is wrong, was wrong
+// when the report was saved, or is ahead of the store's time. Then each is expected back for the
+// full DEAD_AGE again. Call CheckDownSince once, after loading the report. From then on the waits
+// use the monotonic clock.
 func (c *Collector) CheckDownSince(ctx context.Context) {
 	wasRight := c.state.Get().ExpiryPaused == ""
 	err := c.checkClock(ctx)
-	if wasRight && err == nil {
+	isBehind := c.clock.steadyAt.Before(c.clock.checkedAt)
+	if wasRight && err == nil && !isBehind {
 		return
 	}
 

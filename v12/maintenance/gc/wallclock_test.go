@@ -52,14 +52,13 @@ func clockAmong(offsets ...time.Duration) *WallClock {
 	return &WallClock{
 		checkedAt:    time.Now(),
 		steadyAt:     time.Now().Round(0),
-		Steady:       clock.NewSteady(),
 		DataServices: voters(offsets),
-		Date: func(_ context.Context, address string) (time.Time, error) {
+		Date: func(_ context.Context, address string) (time.Time, time.Duration, error) {
 			i, err := strconv.Atoi(address)
 			if offsets[i] == silent {
 				err = errors.New("no response")
 			}
-			return time.Now().Add(offsets[i]), err
+			return time.Now().Add(offsets[i]), 0, err
 		},
 	}
 }
@@ -133,6 +132,20 @@ func TestWrongClockEndsNoWait(t *testing.T) {
 		state.NoteUp(nil, time.Hour)
 		require.Equal(t, test.numDown, state.NumDown(nil), name)
 	}
+}
+
+// TestUnseenTimeEndsNoWait is like TestWrongClockEndsNoWait, for a store that has booted a year ahead.
+func TestUnseenTimeEndsNoWait(t *testing.T) {
+	since := time.Now().Add(-year)
+	state := status.NewState(nil, nil)
+	state.Update(func(r *status.Report) { r.DownSince = map[string]*time.Time{"down": &since} })
+
+	c := &Collector{clock: clockAmong(0, 0, 0), state: state, log: slog.New(slog.DiscardHandler)}
+	c.clock.Date = func(context.Context, string) (time.Time, time.Duration, error) { return time.Now(), year, nil }
+	c.CheckDownSince(t.Context())
+
+	state.NoteUp(nil, time.Hour)
+	require.Equal(t, 1, state.NumDown(nil))
 }
 
 // TestCanceledCheckIsNoWrongClock stops maintenance while it asks for the time. If the report then called the clock
