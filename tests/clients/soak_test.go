@@ -174,7 +174,7 @@ func changeFiles(t *testing.T, dir string, round int) {
 // journal nor one that every disk has.
 func checkOnlyJournal(t *testing.T, s *suite.Store) error {
 	isSegment := currentSegments(t, s)
-	onEveryDisk := []string{"lock", "id", "store", "counter", "pointer"}
+	onEveryDisk := []string{"lock", "id", "store", "counter", "pointer", "time"}
 
 	var left []string
 	for _, p := range s.Cluster.Data {

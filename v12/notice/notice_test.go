@@ -30,8 +30,8 @@ type dataServices struct {
 func (d *dataServices) Live() ([]string, error) { return []string{"a", "b", "c"}, nil }
 func (d *dataServices) Map() *placement.Map     { return placement.NewMap(nil) }
 
-func (d *dataServices) date(context.Context, string) (time.Time, error) {
-	return time.Now().Add(-time.Duration(d.lag.Load())), nil
+func (d *dataServices) date(context.Context, string) (time.Time, time.Duration, error) {
+	return time.Now().Add(-time.Duration(d.lag.Load())), 0, nil
 }
 
 // startWatcher returns a watcher that runs until the test ends.

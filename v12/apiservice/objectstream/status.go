@@ -16,10 +16,11 @@ const statusPath = "maintenance/clock"
 
 // Status is what a data service says about itself.
 type Status struct {
-	Clock      string    // an ID of the process, a space, and a time that is only meant for Remove
-	Date       time.Time // by its wall clock; net/http puts that into every response
-	Unreadable []string  // the partitions that it cannot list, sorted; release 1.1.0 tells none
-	Disk       *Disk     // nil before release 1.3
+	Clock      string        // an ID of the process, a space, and a time that is only meant for Remove
+	Date       time.Time     // by its wall clock; net/http puts that into every response
+	Lag        time.Duration // of its steady time behind Date: see clock.Steady
+	Unreadable []string      // the partitions that it cannot list, sorted; release 1.1.0 tells none
+	Disk       *Disk         // nil before release 1.3
 }
 
 // Disk is the result of the last probe of a disk. Sizes are in bytes.
@@ -47,10 +48,17 @@ func (c *Client) Clock(ctx context.Context, address string) (string, error) {
 	return status.Clock, err
 }
 
-// Date returns the Date in the status of a data service.
-func (c *Client) Date(ctx context.Context, address string) (time.Time, error) {
+// Date returns the Date and the Lag in the status of a data service.
+func (c *Client) Date(ctx context.Context, address string) (time.Time, time.Duration, error) {
 	status, err := c.Status(ctx, address)
-	return status.Date, err
+	return status.Date, status.Lag, err
+}
+
+// ConfirmDate tells a data service that a time has come, so that its steady time may catch up.
+func (c *Client) ConfirmDate(ctx context.Context, address string, confirmed time.Time) error {
+	path := fmt.Sprintf("%s?confirmed=%d", statusPath, confirmed.Unix())
+	_, _, err := c.requestText(ctx, http.MethodPatch, address, path, peer.DiskTimeout(0))
+	return err
 }
 
 func (c *Client) requestStatus(ctx context.Context, address, path string) (Status, error) {
@@ -65,6 +73,12 @@ func (c *Client) requestStatus(ctx context.Context, address, path string) (Statu
 	}
 	status := Status{Clock: clock, Date: date, Unreadable: strings.Fields(header.Get("Unreadable"))}
 
+	if lag := header.Get("Lag"); lag != "" {
+		status.Lag, err = time.ParseDuration(lag)
+		if err != nil {
+			return Status{}, fmt.Errorf("the lag of %s: %w", address, err)
+		}
+	}
 	if disk := header.Get("Disk"); disk != "" {
 		if err := json.Unmarshal([]byte(disk), &status.Disk); err != nil {
 			return Status{}, fmt.Errorf("the disk of %s: %w", address, err)

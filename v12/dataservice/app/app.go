@@ -97,7 +97,9 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	fileStore.Reserve = cfg.reserve
 	uploads := temp.NewUploads(fileStore)
 
+	steady := maintenance.OpenSteadyClock(cfg.root, dir, log)
 	disk := probe.NewDisk(cfg.root, dir, fileStore, log)
+	disk.EachRound = steady.SaveIfMoved
 	freeForClients := func() (int64, error) {
 		free, err := disk.Free()
 		return fileStore.Available(free, store.NoReserve), err
@@ -155,7 +157,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	})
 	workers.Go(disk.Run)
 	workers.Go(func(ctx context.Context) { uploads.Sweep(ctx, log) })
-	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, fileStore, cfg.orphanAge, log) })
+	workers.Go(func(ctx context.Context) { maintenance.SweepQuarantine(ctx, fileStore, steady, cfg.orphanAge, log) })
 
 	notices := notice.Sender{Broker: broker, Address: cfg.advertised, Certificates: cfg.certs.Expiries, Disk: disk}
 	workers.Go(notices.Run)
@@ -167,7 +169,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"locate":  locate.Handler(cfg.advertised, disk),
 		"healthz": httpd.Health(disk.Ready, broker.Ready, diskGuard.Ready),
 
-		"maintenance": maintenance.WithStatus(onShards, fileStore, disk),
+		"maintenance": maintenance.WithStatus(onShards, fileStore, disk, steady),
 		"counter":     httpd.Routine(counterHandler, http.MethodGet, http.MethodPatch),
 		"used":        httpd.Routine(maintenance.Used(cfg.root), http.MethodGet),
 		"pointer":     httpd.Routine(maintenance.Pointer(cfg.root, dir), http.MethodGet),

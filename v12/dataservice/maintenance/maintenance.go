@@ -28,7 +28,6 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/clock"
 	"gostore/chapter12/dataservice/objects"
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/writeback"
@@ -169,14 +168,13 @@ func conflictIfInUse(err error) error {
 
 // SweepQuarantine removes files that were quarantined more than a day ago, now and after each
 // interval, but at most once a second, until ctx is done.
-func SweepQuarantine(ctx context.Context, store *store.Store, interval time.Duration, log *slog.Logger) {
+func SweepQuarantine(
+	ctx context.Context, store *store.Store, steady *SteadyClock, interval time.Duration, log *slog.Logger,
+) {
 	ticker := time.NewTicker(max(interval, time.Second))
 	defer ticker.Stop()
 
-	steady := clock.NewSteady()
 	for ctx.Err() == nil {
-		steady.AcceptIfEarlier(time.Now())
-
 		removed, err := store.SweepQuarantine(steady.Now().Add(-quarantineAge))
 		for _, name := range removed { // there may be some despite an error
 			log.Info("removed", "name", name, "reason", "it was quarantined more than a day ago")

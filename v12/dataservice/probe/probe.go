@@ -24,6 +24,9 @@ const (
 
 // Disk is the disk of a data service. It is safe for concurrent use.
 type Disk struct {
+	// EachRound is other work that needs no loop of its own. It may block. Set it before Run.
+	EachRound func()
+
 	root    string
 	dir     *files.Dir
 	shards  *store.Store
@@ -46,6 +49,8 @@ type Disk struct {
 // hangs.
 func NewDisk(root string, dir *files.Dir, shards *store.Store, log *slog.Logger) *Disk {
 	d := &Disk{
+		EachRound: func() {},
+
 		root:    root,
 		dir:     dir,
 		shards:  shards,
@@ -60,6 +65,7 @@ func NewDisk(root string, dir *files.Dir, shards *store.Store, log *slog.Logger)
 
 	follower := &files.Follower{Dir: dir, Changed: shards.Refresh}
 	d.index = fresh.NewCheck(paced(func(ctx context.Context) (time.Duration, error) {
+		d.EachRound() // not with the probe, which must notice a hung disk
 		return follower.Report(ctx), nil
 	}), interval)
 
