@@ -45,7 +45,7 @@ func (r *Recovery) secureBuckets(ctx context.Context, index *es.Client) error {
 }
 
 // reviewBuckets makes the public buckets in all private, unless the operator keeps them public. It
-// sets r.Private, r.Public and r.Expiring. The caller saves all.
+// holds their lifecycle rules, and sets r.Private, r.Public and r.Expiring. The caller saves all.
 func (r *Recovery) reviewBuckets(ctx context.Context, store *buckets.Store, all map[string]buckets.Bucket) error {
 	private, err := loadWithheld(ctx, store.Metadata, all)
 	if err != nil {
@@ -61,8 +61,7 @@ func (r *Recovery) reviewBuckets(ctx context.Context, store *buckets.Store, all 
 	r.Private = private
 	r.Public = public
 
-	r.Expiring, err = withLifecycle(ctx, store, all)
-	return err
+	return r.holdAllRules(ctx, store, all)
 }
 
 // makePrivate changes the buckets in all. It returns the access that it has taken away, and the
@@ -114,25 +113,4 @@ func loadWithheld(ctx context.Context, index *es.Client, all map[string]buckets.
 		return bucket.ID != access.ID || bucket.IsPublic()
 	}
 	return slices.DeleteFunc(saved.Private, isObsolete), nil
-}
-
-// withLifecycle returns the names of the buckets that have lifecycle rules. A lost change may have
-// withdrawn a rule, which then removes objects again.
-func withLifecycle(ctx context.Context, store *buckets.Store, all map[string]buckets.Bucket) ([]string, error) {
-	candidates, err := store.WithLifecycle(ctx, all)
-	if err != nil {
-		return nil, err
-	}
-
-	var names []string
-	for _, name := range candidates {
-		var lifecycle buckets.Lifecycle
-		if err := store.LifecycleOf(name, all[name]).Load(ctx, &lifecycle); err != nil {
-			return nil, err
-		}
-		if len(lifecycle.Rules) > 0 {
-			names = append(names, name)
-		}
-	}
-	return names, nil
 }

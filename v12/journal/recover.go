@@ -74,7 +74,7 @@ type Recovery struct {
 
 	Private  []Access `json:"private"`  // buckets that were made private, and what they allowed
 	Public   []Access `json:"public"`   // buckets that stay public
-	Expiring []string `json:"expiring"` // buckets with lifecycle rules
+	Expiring []string `json:"expiring"` // buckets whose lifecycle rules are now held
 
 	Locks         []KeptLock `json:"locks"`
 	MoreLocks     int        `json:"moreLocks"`     // how many are only in the log

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
+	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/maintenance/verdict"
@@ -39,12 +41,8 @@ func (p *program) report(ctx context.Context) status.Report {
 
 	report.Clocks = p.clocks.Latest()
 	report.WrongClocks = p.notices.WrongClocks()
-	if jump := p.clocks.Steady.Jump(); jump != 0 {
-		report.Warnings = append(report.Warnings, fmt.Sprintf(
-			"the clock of maintenance %s has jumped, and is %v the time that decides what expires: "+
-				"correct the clock now, because a restart or a handover accepts it, and removes what is old by then",
-			p.cfg.advertised, jump))
-	}
+	report.Warnings = append(report.Warnings, verdict.LagWarnings(report)...)
+	report.Warnings = append(report.Warnings, p.heldRulesWarnings(ctx)...)
 	report.Warnings = append(report.Warnings, p.space.Warnings()...)
 
 	report.Quotas = p.quotas.Latest()
@@ -58,6 +56,18 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)
 	return report
+}
+
+// heldRulesWarnings reminds the operator of the lifecycle rules that a recovery holds.
+func (p *program) heldRulesWarnings(ctx context.Context) []string {
+	store := &buckets.Store{Metadata: p.metadata}
+	names, _ := store.HeldRules(ctx) // none after an error: the checks report an index that fails
+	if len(names) == 0 {
+		return nil
+	}
+
+	return []string{fmt.Sprintf("since a recovery, the lifecycle rules of these buckets remove nothing: %s; "+
+		`check that no withdrawn rule is back, and run "gostore-admin confirm-rules"`, strings.Join(names, ", "))}
 }
 
 // addUnreadable adds the partitions that have failed since the last count.

@@ -81,7 +81,7 @@ func (sw *Sweeper) coveredVersions(
 	}
 }
 
-// loadBucket returns a bucket and its rules as they are now.
+// loadBucket returns a bucket and its rules as they are now. Rules that are held count as none.
 func (sw *Sweeper) loadBucket(ctx context.Context, name string) (buckets.Bucket, buckets.Rules, error) {
 	bucket, err := sw.store.Current(ctx, name)
 	if err != nil {
@@ -91,6 +91,14 @@ func (sw *Sweeper) loadBucket(ctx context.Context, name string) (buckets.Bucket,
 	var lifecycle buckets.Lifecycle
 	if err := sw.store.LifecycleOf(name, bucket).Load(ctx, &lifecycle); err != nil {
 		return buckets.Bucket{}, nil, err
+	}
+
+	areHeld, err := sw.areRulesHeld(ctx, name)
+	if err != nil {
+		return buckets.Bucket{}, nil, err
+	}
+	if areHeld {
+		return bucket, nil, nil
 	}
 	return bucket, lifecycle.Rules, nil
 }

@@ -71,7 +71,7 @@ func (sw *Sweeper) Sweep(ctx context.Context) error {
 	}
 
 	var rulesErr error
-	rulesByPrefix := map[string]buckets.Rules{}
+	rulesByPrefix := map[string]uploadRules{}
 	for _, name := range names {
 		bucket := all[name]
 
@@ -80,14 +80,18 @@ func (sw *Sweeper) Sweep(ctx context.Context) error {
 		if err := document.Load(ctx, &lifecycle); err != nil {
 			return err // without its rules, the bucket's uploads might end too early
 		}
-		rulesByPrefix[buckets.UploadsOf(name, bucket)] = lifecycle.Rules
+		areHeld, err := sw.areRulesHeld(ctx, name)
+		if err != nil {
+			return err
+		}
+		rulesByPrefix[buckets.UploadsOf(name, bucket)] = uploadRules{Rules: lifecycle.Rules, areHeld: areHeld}
 
-		if !sw.isDue(lifecycle) {
+		if areHeld || !sw.isDue(lifecycle) {
 			continue
 		}
 
 		// One bucket that fails must not hold up the others. Keep the first error, and go on.
-		err := sw.applyToBucket(ctx, name, bucket, lifecycle, document)
+		err = sw.applyToBucket(ctx, name, bucket, lifecycle, document)
 		if rulesErr == nil {
 			rulesErr = err
 		}
@@ -97,6 +101,15 @@ func (sw *Sweeper) Sweep(ctx context.Context) error {
 	uploadsErr := sw.endUploads(ctx, rulesByPrefix)
 	hiddenErr := sw.removeHidden(ctx)
 	return errors.Join(rulesErr, uploadsErr, hiddenErr)
+}
+
+// areRulesHeld reports whether a recovery has held the rules of a bucket, which the caller has loaded.
+func (sw *Sweeper) areRulesHeld(ctx context.Context, name string) (bool, error) {
+	held, err := sw.store.HeldRules(ctx)
+	if err != nil {
+		return false, err
+	}
+	return slices.Contains(held, name), nil
 }
 
 // isDue reports whether a bucket has rules that have not been applied for a day.
@@ -112,9 +125,15 @@ func (sw *Sweeper) isDue(lifecycle buckets.Lifecycle) bool {
 	return age.Abs() >= sw.day // the clock may have gone back
 }
 
+// uploadRules are the rules of a bucket. While they are held, the uploads that they cover stay.
+type uploadRules struct {
+	buckets.Rules
+	areHeld bool
+}
+
 // endUploads ends old multipart uploads, and removes the parts of all that have ended.
 // rulesByPrefix has each bucket's rules, under the prefix of the names of its uploads.
-func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buckets.Rules) error {
+func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]uploadRules) error {
 	// Read the clock before the lists. Otherwise, if this process stalled in between, an
 	// upload that has received parts meanwhile would look idle.
 	now := sw.now()
@@ -134,9 +153,10 @@ func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]buck
 	for name, begun := range begunByName {
 		prefix, key, id := buckets.SplitUploadName(name)
 
-		rule := rulesByPrefix[prefix].ForUpload(key)
+		rules := rulesByPrefix[prefix]
+		rule := rules.ForUpload(key)
 		if rule != nil {
-			isLive[id] = !sw.daysHavePassed(begun, &rule.Upload.DaysAfterInitiation)
+			isLive[id] = rules.areHeld || !sw.daysHavePassed(begun, &rule.Upload.DaysAfterInitiation)
 		} else {
 			isLive[id] = now.Sub(begun) < sw.uploadAge || now.Sub(lastPartByID[id]) < sw.uploadAge
 		}
