@@ -5,19 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
 
-	"gostore/chapter12/apiservice/heartbeat"
-	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/journal"
-	"gostore/common/httpd"
-	"gostore/common/metrics"
-	"gostore/common/peer"
-	"gostore/common/rabbitmq"
-	"gostore/common/service"
 )
 
 // recovery is the command recover, with its flags. It rebuilds the index from the journal, a log of
@@ -45,7 +37,7 @@ func (a *admin) recoverCommand() *cobra.Command {
 	flags.BoolVar(&r.acceptRollback, "accept-rollback", false, "keep the outdated index, and discard the journal")
 	flags.BoolVar(&r.keepPublic, "keep-public", false, "do not make public buckets private")
 	flags.BoolVar(&r.undelete, "undelete", false, "bring back documents that were deleted directly in Elasticsearch")
-	flags.StringVar(&r.store, "store", "", "`ID` of the store, if several on this broker have this ES_INDEX")
+	flags.StringVar(&r.store, "store", "", storeFlagUsage)
 	cmd.MarkFlagsMutuallyExclusive("accept-loss", "accept-rollback")
 	cmd.MarkFlagsMutuallyExclusive("undelete", "accept-rollback")
 	cmd.MarkFlagsMutuallyExclusive("undelete", "dry-run")
@@ -57,8 +49,14 @@ func (a *admin) recoverCommand() *cobra.Command {
 func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 	r.namesStore = r.store != ""
 
-	brokerURL := r.env.Required("RABBITMQ_SERVER", "URL of the broker")
-	brokerPrefix := r.env.Optional("RABBITMQ_PREFIX", "prefix of exchange names")
+	ctx := cmd.Context()
+	connection, err := r.reachDisks(ctx, r.store)
+	if err != nil {
+		return err
+	}
+	defer connection.close()
+	r.store = connection.store
+
 	metadata, err := r.openMetadata()
 	if err != nil {
 		return err
@@ -66,30 +64,7 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 	defer metadata.Close()
 
 	quiet := slog.New(slog.DiscardHandler)
-	broker, err := rabbitmq.New(brokerURL, brokerPrefix, r.certs.Servers, metrics.New(), quiet)
-	if err != nil {
-		return err
-	}
-	broker.Network = r.env.Network
-
-	monitor := heartbeat.NewMonitor(broker)
-	dataServices := members.New(monitor, nil, nil, quiet) // loads no saved members, and invites none
-	peerClient := peer.New(r.certs.Peers)
-	peerClient.Dial = r.env.Network.Dial
-	peerClient.Store = func(context.Context) (string, error) { return r.store, nil }
-
-	ctx := cmd.Context()
-	clients := service.NewGroup(ctx)
-	defer clients.Stop()
-	clients.Go(broker.Run)
-
-	httpd.AwaitReady(ctx, dataServices.Ready)
-	if err := r.chooseStore(dataServices, metadata.Indices().Name()); err != nil {
-		return err
-	}
-	clients.Go(peerClient.Probe)
-
-	disks, err := journal.NewDisks(broker, dataServices, peerClient, quiet)
+	disks, err := journal.NewDisks(connection.broker, connection.dataServices, connection.peerClient, quiet)
 	if err != nil {
 		return err
 	}
@@ -121,25 +96,6 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 		r.recountQuotas(ctx, metadata)
 	}
 	return nil
-}
-
-// chooseStore sets r.store to the store that the data services name in their heartbeats. If there
-// are several, the flag --store must have chosen one of them.
-func (r *recovery) chooseStore(dataServices *members.Members, index string) error {
-	stores := dataServices.Stores(index)
-	ids := slices.Sorted(maps.Keys(stores))
-	if r.store == "" && len(ids) == 1 {
-		r.store = ids[0]
-	}
-	if slices.Contains(ids, r.store) {
-		return nil
-	}
-
-	if err := dataServices.Ready(); err != nil {
-		return err
-	}
-	return fmt.Errorf("the data services with ES_INDEX=%s belong to the stores %q: "+
-		"check that setting, or choose one with --store", index, ids)
 }
 
 // printSummary describes the journal on standard error, because it is not the command's result.
