@@ -230,6 +230,12 @@ func (u *undeletion) restoreSettings(ctx context.Context, change es.Change) erro
 	if change.ID == buckets.DocumentID {
 		return u.restoreBuckets(ctx, change)
 	}
+	if change.ID == buckets.HeldRulesID {
+		return u.restoreHeld(ctx, change)
+	}
+	if strings.HasPrefix(change.ID, buckets.LifecyclePrefix) {
+		return u.restoreRules(ctx, change)
+	}
 	return u.create(ctx, change)
 }
 

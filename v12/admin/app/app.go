@@ -124,6 +124,7 @@ func (a *admin) root() *cobra.Command {
 	root.AddCommand(a.statusCommands()...)
 	root.AddCommand(a.stopCommand())
 	root.AddCommand(a.controlCommands()...)
+	root.AddCommand(a.confirmCommands()...)
 	root.AddCommand(a.usageCommand())
 	root.AddCommand(a.quotaCommand())
 	root.AddCommand(a.accountCommand())

@@ -37,6 +37,9 @@ func TestBadInput(t *testing.T) {
 		"account": "ACCOUNTS_KEY", "account remvoe a": "usage:",
 		"enable": "usage: gostore-admin enable object-lock", "enable object-lock": "ES_SERVER",
 
+		"confirm-date": "usage: gostore-admin confirm-date YYYY-MM-DD", "confirm-date today": "is not a date",
+		"confirm-date 2020-02-02": "correct the clock", "confirm-rules": "ES_SERVER",
+
 		"rewind backup --to 2027-01-31T02:00:00": "not a time with a zone",
 		"rewind backup --to 2027-01-31":          "write it like 2027-",
 		"lock extend backup":                     "--compliance-days",
