@@ -16,10 +16,14 @@ import (
 	"gostore/tools/cluster"
 )
 
-const fortyDays = 40 * 24 * time.Hour
+const (
+	fortyDays       = 40 * 24 * time.Hour
+	fortyDaysBehind = "the store's time is 40.0 days behind .*gostore-admin confirm-date"
+)
 
 // clockJumpsAhead lets the clock of a store on one machine jump. Only what is old by the monotonic clock may expire,
-// and its marker has the time of the wall clock. status warns. A standby that takes over accepts the new time.
+// and its marker has the time of the wall clock. status says so. Neither a standby that takes over nor a
+// boot accepts the new time, until the operator confirms it.
 func clockJumpsAhead(t *testing.T, s *suite.Store) {
 	machine := suite.NewMachineClock(t)
 	s = s.WithMachineClocks(t, func(cfg *cluster.Config) {
@@ -37,12 +41,11 @@ func clockJumpsAhead(t *testing.T, s *suite.Store) {
 	tus := s.BeginUpload(t, suite.NewBody(2000))
 
 	// Small jumps add up.
-	const warning = "(?s)^healthy\nwarning: the clock of maintenance [^ ]+ has jumped, and is "
 	machine.Set(t, 10*time.Minute)
 	s.AwaitPasses(t, 1)
 	await(t, s, yes("^healthy\n"+spaceWarnings+"\nCHECK"), "status")
 	machine.Set(t, 20*time.Minute)
-	await(t, s, yes(warning+"20m0s ahead"), "status")
+	await(t, s, yes("^healthy\nwarning: the store's time is (20|19|18)m\\S+ behind"), "status")
 
 	// The pause keeps the rules from being applied before the jump.
 	machine.Set(t, 0)
@@ -56,7 +59,7 @@ func clockJumpsAhead(t *testing.T, s *suite.Store) {
 	await(t, s, yes(""), "resume")
 	awaitStatusCode(t, s, http.StatusNotFound, suite.ObjectURL(s.API[0], bucket.Name+"/short"))
 	s.AwaitPasses(t, 2)
-	await(t, s, yes(warning+"40.0 days ahead"), "status")
+	await(t, s, no(fortyDaysBehind), "status")
 	s.Put(t, "after the jump", suite.NewBody(100))
 	s.RequirePatch(t, s.API[0], tus, 0, 1000)
 
@@ -74,11 +77,74 @@ func clockJumpsAhead(t *testing.T, s *suite.Store) {
 
 	machine.Set(t, fortyDays)
 	s.Cluster.Maintenance.Kill()
-	awaitStatusCode(t, s, http.StatusNotFound, suite.ObjectURL(s.API[0], bucket.Name+"/long"))
-	await(t, s, yes("(?s)^healthy\n"+spaceWarnings+"\nCHECK.*active +"+standby.Address), "status")
+	await(t, s, no("(?s)"+fortyDaysBehind+".*active +"+standby.Address), "status")
+
+	standby.Kill()
+	boot(t, s, machine, fortyDays)
+	long := suite.ObjectURL(s.API[0], bucket.Name+"/long")
+	suite.RequireStatus(t, http.StatusOK, s.Send(t, http.MethodGet, long, nil))
+
+	await(t, s, yes(""), "confirm-date", time.Now().Add(fortyDays).UTC().Format(time.DateOnly))
+	awaitStatusCode(t, s, http.StatusNotFound, long)
+	await(t, s, yes("^healthy\n"+spaceWarnings+"\nCHECK"), "status")
 }
 
-// clockJumpKeepsQuarantine checks that a jump does not end the day that a file spends in quarantine.
+// boot kills all programs, starts them with a clock that is ahead by offset, and waits for some passes.
+func boot(t *testing.T, s *suite.Store, machine *suite.MachineClock, offset time.Duration) {
+	t.Helper()
+	for _, p := range s.Cluster.All() {
+		p.Kill()
+	}
+
+	machine.Set(t, offset)
+	require.NoError(t, s.Cluster.Resume(t.Context()))
+	s.AwaitPasses(t, 2)
+}
+
+// bootWithWrongDate boots a store on one machine 400 days ahead, and then 400 days in the past. Nothing may expire: not
+// even what was stored in the past, and looks old once the clock is right.
+func bootWithWrongDate(t *testing.T, s *suite.Store) {
+	const wrongBy = 10 * fortyDays
+
+	machine := suite.NewMachineClock(t)
+	s = s.WithMachineClocks(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, machine.Setting) })
+	s.RestartMaintenance(t, "ORPHAN_AGE=300ms")
+
+	bucket := s3.NewVersionedBucket(t, s)
+	user := bucket.Owner(t, 0)
+	user.Want(t, "200", "PUT ?object-lock",
+		"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>")
+	locked := user.Want(t, "200", "PUT /key", "locked", "X-Amz-Object-Lock-Mode", "COMPLIANCE",
+		"X-Amz-Object-Lock-Retain-Until-Date", time.Now().Add(fortyDays).UTC().Format(time.RFC3339))
+	user.Want(t, "200", "PUT /key", "newest")
+
+	const afterAMonth = "<Expiration><Days>30</Days></Expiration>" +
+		"<NoncurrentVersionExpiration><NoncurrentDays>30</NoncurrentDays></NoncurrentVersionExpiration>"
+	rules := s3.Configuration(s3.Rule("", afterAMonth))
+	user.Want(t, "200", "PUT ?lifecycle", rules)
+
+	boot(t, s, machine, wrongBy)
+	first := suite.ObjectURL(s.API[0], bucket.Name+"/key") + "?version=1"
+	suite.RequireStatus(t, http.StatusForbidden, s.Send(t, http.MethodDelete, first, nil))
+	await(t, s, no("the store's time is 400.0 days behind"), "status")
+
+	machine.Set(t, 0)
+	await(t, s, yes("^healthy\n"+spaceWarnings+"\nCHECK"), "status")
+
+	boot(t, s, machine, -wrongBy)
+	s.Put(t, bucket.Name+"/past", []byte("from the past"))
+
+	boot(t, s, machine, 0)
+	user.Want(t, "200", "PUT ?lifecycle", rules) // so that the next pass applies them
+	s.AwaitPasses(t, 2)
+	await(t, s, no("the store's time is 400.0 days behind"), "status")
+
+	bucket.RequireBody(t, "past", "from the past")
+	bucket.RequireBody(t, "key", "newest")
+	user.Want(t, "200", "GET /key?versionId="+s3.IDOf(locked), "")
+}
+
+// clockJumpKeepsQuarantine checks that neither a jump nor a restart ends the day that a file spends in quarantine.
 func clockJumpKeepsQuarantine(t *testing.T, s *suite.Store) {
 	machine := suite.NewMachineClock(t)
 	s = s.WithMachineClocks(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, machine.Setting, "ORPHAN_AGE=1s") })
@@ -104,6 +170,11 @@ func clockJumpKeepsQuarantine(t *testing.T, s *suite.Store) {
 	machine.Set(t, fortyDays)
 	awaitSweep()
 	awaitSweep() // the last one may have begun before the jump
+	require.FileExists(t, recent)
+
+	s.Cluster.Data[0].Kill()
+	require.NoError(t, s.Cluster.Data[0].Start())
+	awaitSweep()
 	require.FileExists(t, recent)
 }
 
