@@ -51,6 +51,7 @@ func Tests() []suite.Test {
 		{Name: "StatusWarnsOfCertificates", Run: statusWarnsOfCertificates, Needs: suite.OwnStore},
 		{Name: "StatusWarnsOfSpace", Run: statusWarnsOfSpace, Needs: suite.OwnStore},
 		{Name: "ClockJumpsAhead", Run: clockJumpsAhead, Needs: suite.OwnStore},
+		{Name: "BootWithWrongDate", Run: bootWithWrongDate, Needs: suite.OwnStore},
 		{Name: "ClockJumpKeepsQuarantine", Run: clockJumpKeepsQuarantine, Needs: suite.OwnStore},
 		{Name: "OneMachineHasWrongClock", Run: oneMachineHasWrongClock, Needs: suite.OwnStore},
 		{Name: "StatusAfterPowerFailure", Run: statusAfterPowerFailure, Needs: suite.OwnStore | suite.Simulated},
