@@ -298,6 +298,30 @@ func TestWhichUploadsEnd(t *testing.T) {
 	}
 }
 
+// TestUploadRuleIsWithdrawnDuringPass fails if an upload is ended by the rules of the pass's beginning.
+func TestUploadRuleIsWithdrawnDuringPass(t *testing.T) {
+	indexURL := startIndex(t)
+	proxyURL, setFault := gate.HTTP(t, indexURL)
+	sw := newTestSweeperAt(t, proxyURL)
+	client := newTestSweeperAt(t, indexURL)
+
+	bucket := sw.setBucket("b", "ID", "", abortAfter3)
+	upload := buckets.UploadsOf("b", bucket) + "/cat" + buckets.IDSeparator + "id"
+	sw.add(upload, "null:3")
+	sw.add(buckets.PartName("id", 1), "null")
+
+	withdraw := sync.OnceFunc(func() { client.setBucket("b", "ID", "", keep1) })
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if strings.HasSuffix(r.URL.Path, "/_search") {
+			withdraw()
+		}
+		return 0, ""
+	})
+
+	require.NoError(t, sw.Sweep(t.Context()))
+	require.Equal(t, "null", sw.historyOf(upload))
+}
+
 // TestEverySuccessorIsConfirmed checks that a replaced version stays if the index has discarded its
 // successor, wherever it is in a batch.
 func TestEverySuccessorIsConfirmed(t *testing.T) {

@@ -71,21 +71,18 @@ func (sw *Sweeper) Sweep(ctx context.Context) error {
 	}
 
 	var rulesErr error
-	rulesByPrefix := map[string]uploadRules{}
 	for _, name := range names {
 		bucket := all[name]
 
 		var lifecycle buckets.Lifecycle
 		document := sw.store.LifecycleOf(name, bucket)
 		if err := document.Load(ctx, &lifecycle); err != nil {
-			return err // without its rules, the bucket's uploads might end too early
+			return err
 		}
 		areHeld, err := sw.areRulesHeld(ctx, name)
 		if err != nil {
 			return err
 		}
-		rulesByPrefix[buckets.UploadsOf(name, bucket)] = uploadRules{Rules: lifecycle.Rules, areHeld: areHeld}
-
 		if areHeld || !sw.isDue(lifecycle) {
 			continue
 		}
@@ -98,7 +95,7 @@ func (sw *Sweeper) Sweep(ctx context.Context) error {
 	}
 
 	// Each of these frees space on its own, so it runs even if a step before it has failed.
-	uploadsErr := sw.endUploads(ctx, rulesByPrefix)
+	uploadsErr := sw.endUploads(ctx, all)
 	hiddenErr := sw.removeHidden(ctx)
 	return errors.Join(rulesErr, uploadsErr, hiddenErr)
 }
@@ -125,15 +122,8 @@ func (sw *Sweeper) isDue(lifecycle buckets.Lifecycle) bool {
 	return age.Abs() >= sw.day // the clock may have gone back
 }
 
-// uploadRules are the rules of a bucket. While they are held, the uploads that they cover stay.
-type uploadRules struct {
-	buckets.Rules
-	areHeld bool
-}
-
 // endUploads ends old multipart uploads, and removes the parts of all that have ended.
-// rulesByPrefix has each bucket's rules, under the prefix of the names of its uploads.
-func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]uploadRules) error {
+func (sw *Sweeper) endUploads(ctx context.Context, all map[string]buckets.Bucket) error {
 	// Read the clock before the lists. Otherwise, if this process stalled in between, an
 	// upload that has received parts meanwhile would look idle.
 	now := sw.now()
@@ -149,11 +139,15 @@ func (sw *Sweeper) endUploads(ctx context.Context, rulesByPrefix map[string]uplo
 		return err
 	}
 
+	cache := sw.newRulesCache(all)
 	isLive := map[string]bool{}
 	for name, begun := range begunByName {
 		prefix, key, id := buckets.SplitUploadName(name)
 
-		rules := rulesByPrefix[prefix]
+		rules, err := cache.get(ctx, prefix)
+		if err != nil {
+			return err // without its rules, the upload might end too early
+		}
 		rule := rules.ForUpload(key)
 		if rule != nil {
 			isLive[id] = rules.areHeld || !sw.daysHavePassed(begun, &rule.Upload.DaysAfterInitiation)
