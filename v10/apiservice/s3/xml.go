@@ -3,6 +3,7 @@ package s3
 import (
 	"bytes"
 	"encoding/xml"
+	"fmt"
 	"io"
 	"strings"
 )
@@ -27,6 +28,9 @@ func decodeXML(content []byte, target xmlBody) error {
 }
 
 const (
+	// textlessElements have only elements in them, but no struct that collects text.
+	textlessElements = "Part"
+
 	// repeatedElements may occur more than once in their parent.
 	repeatedElements = "Object Part"
 
@@ -38,8 +42,8 @@ const (
 )
 
 // checkXML refuses what xml.Unmarshal would silently drop: a second root, all but the last of a
-// repeated element, and an element where it expects text. A deletion that lost its version ID in
-// this way would delete the object instead.
+// repeated element, an element where it expects text, and all that checkToken refuses.
+// A deletion that lost its version ID in this way would delete the object instead.
 func checkXML(content []byte) error {
 	// The decoder collects all attributes of a tag before it returns.
 	for tag := range bytes.SplitSeq(content, []byte("<")) {
@@ -56,7 +60,7 @@ func checkXML(content []byte) error {
 func checkChildren(decoder *xml.Decoder, parent string, depth int) error {
 	seen := map[string]bool{}
 	for count := 1; ; count++ {
-		name, err := nextChild(decoder)
+		name, err := nextChild(decoder, parent)
 		if err == io.EOF {
 			return nil
 		}
@@ -97,12 +101,15 @@ func mayContain(parent, child string) bool {
 	}
 }
 
-// nextChild reads the next start tag, and returns its name. It returns io.EOF at the end of the
-// current element, or of the document.
-func nextChild(decoder *xml.Decoder) (string, error) {
+// nextChild reads the next start tag in the element parent, and returns its name. It returns io.EOF
+// at the end of parent. The document itself is the parent "".
+func nextChild(decoder *xml.Decoder, parent string) (string, error) {
 	for {
 		token, err := decoder.Token()
 		if err != nil {
+			return "", err
+		}
+		if err := checkToken(token, parent); err != nil {
 			return "", err
 		}
 
@@ -113,6 +120,48 @@ func nextChild(decoder *xml.Decoder) (string, error) {
 			return "", io.EOF
 		}
 	}
+}
+
+// checkToken returns an error if a token in parent says something that no field would receive.
+func checkToken(token xml.Token, parent string) error {
+	switch token := token.(type) {
+	case xml.StartElement:
+		for _, attribute := range token.Attr {
+			if !isAboutSchema(attribute.Name) {
+				return fmt.Errorf("%.40s has the attribute %.40s: write an element instead",
+					token.Name.Local, attribute.Name.Local)
+			}
+		}
+	case xml.CharData:
+		text := bytes.Trim(token, " \t\r\n\uFEFF") // .NET begins with a byte order mark
+		if len(text) == 0 {
+			return nil
+		}
+		if parent == "" || listHas(textlessElements, parent) {
+			return fmt.Errorf("%.80q is not inside an element that takes text", text)
+		}
+	case xml.ProcInst:
+		if token.Target != "xml" || parent != "" {
+			return fmt.Errorf("<?%.40s?> is not supported", token.Target)
+		}
+	case xml.Directive:
+		return fmt.Errorf("<!%.40s> is not supported", token)
+	}
+	return nil
+}
+
+// isAboutSchema reports whether an attribute is one that XML libraries add by themselves. For
+// example, minio-dotnet marks an element without a value as xsi:nil.
+func isAboutSchema(attribute xml.Name) bool {
+	switch attribute.Space {
+	case "":
+		return attribute.Local == "xmlns"
+	case "xmlns":
+		return true
+	case "http://www.w3.org/2001/XMLSchema-instance":
+		return listHas("nil type schemaLocation noNamespaceSchemaLocation", attribute.Local)
+	}
+	return false
 }
 
 func errMalformedXML(err error) error {

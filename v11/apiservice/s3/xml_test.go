@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter11/es"
@@ -172,4 +173,41 @@ func TestXMLOfParts(t *testing.T) {
 	require.NoError(t, decodePart("<ChecksumCRC32>AAAAAA==</ChecksumCRC32>"))
 	require.NoError(t, decodePart("<Size>5</Size><LastModified>2026-01-01T00:00:00Z</LastModified>"))
 	require.ErrorContains(t, decodePart("<checksumCRC32>AAAAAA==</checksumCRC32>"), "is not supported")
+}
+
+// TestXMLDropsNothing puts a version ID where xml.Unmarshal does not look. If that is accepted, the
+// store deletes the object instead of the version.
+func TestXMLDropsNothing(t *testing.T) {
+	const (
+		object = "<Object><Key>a</Key></Object>"
+		xsi    = `xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"`
+	)
+
+	for _, content := range []string{
+		`<Delete><Object VersionId="1"><Key>a</Key></Object></Delete>`,
+		`<Delete><Object><Key VersionId="1">a</Key></Object></Delete>`,
+		`<Delete VersionId="1">` + object + "</Delete>",
+		`<Delete xmlns:s3="` + namespace + `" s3:VersionId="1">` + object + "</Delete>",
+		"<Delete " + xsi + ` xsi:VersionId="1">` + object + "</Delete>",
+		`<Delete type="1">` + object + "</Delete>",
+		"<Delete><Object><Key>a</Key><?VersionId 1?></Object></Delete>",
+		"<Delete><Object><Key>a</Key><!VersionId 1></Object></Delete>",
+		`<!DOCTYPE Delete [<!ATTLIST Object VersionId CDATA "1">]><Delete>` + object + "</Delete>",
+		"VersionId=1<Delete>" + object + "</Delete>",
+		"<Delete>" + object + "</Delete>VersionId=1",
+	} {
+		err := decodeXML([]byte(content), &deleteObjectsBody{})
+		assert.True(t, hasCode(err, "MalformedXML"), "%s: %v", content, err)
+	}
+
+	parts := "<CompleteMultipartUpload><Part>AAAAAA==<ETag>ab</ETag></Part></CompleteMultipartUpload>"
+	assert.True(t, hasCode(decodeXML([]byte(parts), &completeUploadBody{}), "MalformedXML"))
+
+	for _, content := range []string{
+		"\uFEFF" + xml.Header + "<Delete>\r\n\t<!-- a comment -->" + object + "</Delete>\n",
+		`<Delete xmlns="` + namespace + `"><Object xmlns=""><Key>a</Key></Object></Delete>`,
+		"<Delete " + xsi + `><Object><Key>a</Key><VersionId xsi:nil="true"/></Object></Delete>`,
+	} {
+		assert.NoError(t, decodeXML([]byte(content), &deleteObjectsBody{}), content)
+	}
 }

@@ -3,6 +3,7 @@ package s3
 import (
 	"bytes"
 	"encoding/xml"
+	"fmt"
 	"io"
 	"strings"
 )
@@ -60,6 +61,9 @@ const (
 	parentElements = "Object TagSet DefaultRetention " +
 		"Rule Filter Expiration NoncurrentVersionExpiration AbortIncompleteMultipartUpload"
 
+	// textlessElements have only elements in them, but no struct that collects text.
+	textlessElements = "Part Tag Tags"
+
 	// repeatedElements may occur more than once in their parent.
 	repeatedElements = "Object Part Tag Rule"
 
@@ -71,8 +75,8 @@ const (
 )
 
 // checkXML refuses what xml.Unmarshal would silently drop: a second root, all but the last of a
-// repeated element, and an element where it expects text. A lifecycle rule that lost its prefix in
-// this way would delete all objects.
+// repeated element, an element where it expects text, and all that checkToken refuses.
+// A lifecycle rule that lost its prefix in this way would delete all objects.
 func checkXML(content []byte) error {
 	// The decoder collects all attributes of a tag before it returns.
 	for tag := range bytes.SplitSeq(content, []byte("<")) {
@@ -88,7 +92,7 @@ func checkXML(content []byte) error {
 // checkRoot refuses a document that is meant for another operation. xml.Unmarshal accepts any root,
 // so an empty LegalHold would end a retention, for example.
 func checkRoot(content []byte, roots string) error {
-	root, err := nextChild(xml.NewDecoder(bytes.NewReader(content)))
+	root, err := nextChild(xml.NewDecoder(bytes.NewReader(content)), "")
 	if err != nil {
 		return errMalformedXML(err)
 	}
@@ -104,7 +108,7 @@ func checkRoot(content []byte, roots string) error {
 func checkChildren(decoder *xml.Decoder, parent string, depth int) error {
 	seen := map[string]bool{}
 	for count := 1; ; count++ {
-		name, err := nextChild(decoder)
+		name, err := nextChild(decoder, parent)
 		if err == io.EOF {
 			return nil
 		}
@@ -145,12 +149,15 @@ func mayContain(parent, child string) bool {
 	}
 }
 
-// nextChild reads the next start tag, and returns its name. It returns io.EOF at the end of the
-// current element, or of the document.
-func nextChild(decoder *xml.Decoder) (string, error) {
+// nextChild reads the next start tag in the element parent, and returns its name. It returns io.EOF
+// at the end of parent. The document itself is the parent "".
+func nextChild(decoder *xml.Decoder, parent string) (string, error) {
 	for {
 		token, err := decoder.Token()
 		if err != nil {
+			return "", err
+		}
+		if err := checkToken(token, parent); err != nil {
 			return "", err
 		}
 
@@ -161,6 +168,48 @@ func nextChild(decoder *xml.Decoder) (string, error) {
 			return "", io.EOF
 		}
 	}
+}
+
+// checkToken returns an error if a token in parent says something that no field would receive.
+func checkToken(token xml.Token, parent string) error {
+	switch token := token.(type) {
+	case xml.StartElement:
+		for _, attribute := range token.Attr {
+			if !isAboutSchema(attribute.Name) {
+				return fmt.Errorf("%.40s has the attribute %.40s: write an element instead",
+					token.Name.Local, attribute.Name.Local)
+			}
+		}
+	case xml.CharData:
+		text := bytes.Trim(token, " \t\r\n\uFEFF") // .NET begins with a byte order mark
+		if len(text) == 0 {
+			return nil
+		}
+		if parent == "" || listHas(textlessElements, parent) {
+			return fmt.Errorf("%.80q is not inside an element that takes text", text)
+		}
+	case xml.ProcInst:
+		if token.Target != "xml" || parent != "" {
+			return fmt.Errorf("<?%.40s?> is not supported", token.Target)
+		}
+	case xml.Directive:
+		return fmt.Errorf("<!%.40s> is not supported", token)
+	}
+	return nil
+}
+
+// isAboutSchema reports whether an attribute is one that XML libraries add by themselves. For
+// example, minio-dotnet marks an element without a value as xsi:nil.
+func isAboutSchema(attribute xml.Name) bool {
+	switch attribute.Space {
+	case "":
+		return attribute.Local == "xmlns"
+	case "xmlns":
+		return true
+	case "http://www.w3.org/2001/XMLSchema-instance":
+		return listHas("nil type schemaLocation noNamespaceSchemaLocation", attribute.Local)
+	}
+	return false
 }
 
 func errMalformedXML(err error) error {
