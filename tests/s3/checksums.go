@@ -3,10 +3,17 @@ package s3
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/xml"
 	"fmt"
 	"hash"
 	"hash/crc32"
+	"net/http"
+	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"gostore/tests/suite"
 )
@@ -41,12 +48,17 @@ func s3UnannouncedChecksum(t *testing.T, s *suite.Store) {
 				}
 			}
 
-			for _, wrong := range []string{encode(sum("other")), encode(sum("other")) + "-2"} {
+			wrongSums := []string{encode(sum("other")), encode(sum("other")) + "-2", composite + "-3"}
+			for _, wrong := range wrongSums {
 				u.Want(t, "400 BadDigest", "POST "+upload, list, header, wrong)
 			}
 			b.RequireBody(t, key, "")
 			u.Want(t, "200", "POST "+upload, list, header, test.right)
 			u.Want(t, "200", "POST "+upload, list, header, test.right)
+			for _, wrong := range wrongSums { // also after the upload has ended
+				u.Want(t, "400 BadDigest", "POST "+upload, list, header, wrong)
+			}
+			u.Want(t, "400 InvalidRequest", "POST "+upload, list, "X-Amz-Mp-Object-Size", "1")
 		}
 	}
 
@@ -54,4 +66,89 @@ func s3UnannouncedChecksum(t *testing.T, s *suite.Store) {
 	u.Want(t, "400 BadDigest", "POST "+upload, list, "X-Amz-Checksum-Crc32", "AAAAAQ==")
 	u.Want(t, "200", "POST "+upload, list, "X-Amz-Checksum-Crc32", "AAAAAA==")
 	u.Want(t, "400 BadDigest", "POST "+upload, list, "X-Amz-Checksum-Crc64nvme", "AAAAAAAAAAE=")
+}
+
+const crcHeader = "X-Amz-Checksum-Crc32"
+
+// beginLongUpload begins an upload of 14 MiB for each pair of parts, without checksums. It returns its path, the body
+// that completes it, and the CRC of the object.
+func beginLongUpload(t *testing.T, u User, pairs int) (upload, list, crc string) {
+	parts := []string{string(suite.NewText(5 << 20)), string(suite.NewText(9 << 20))}
+	upload, _ = BeginUpload(t, u, "/key", parts...)
+	list = repeatParts(t, u.Store, strings.TrimPrefix(upload, "/key?uploadId="), 2*pairs)
+
+	hasher := crc32.NewIEEE()
+	both := []byte(parts[0] + parts[1])
+	for range pairs {
+		hasher.Write(both)
+	}
+	return upload, list, base64.StdEncoding.EncodeToString(hasher.Sum(nil))
+}
+
+// s3LargeUnannouncedChecksum checks that no object is too large to be verified. The status of the error depends on how
+// long that takes.
+func s3LargeUnannouncedChecksum(t *testing.T, s *suite.Store) {
+	s = s.Quiet(t)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	upload, list, crc := beginLongUpload(t, u, 19)
+
+	got, err := u.Do(t.Context(), http.MethodPost, upload, list, crcHeader, "AAAAAA==")
+	require.NoError(t, err)
+	require.Equal(t, "BadDigest", Field(got, "Code"))
+	u.Want(t, "404", "HEAD /key", "")
+
+	u.Want(t, "200", "POST "+upload, list, crcHeader, crc)
+	u.Want(t, "200", "HEAD /key", "")
+}
+
+// s3SlowUnannouncedChecksum verifies a checksum for longer than a client would wait in silence. The response must begin
+// meanwhile, and end with the error or the result.
+func s3SlowUnannouncedChecksum(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	upload, list, crc := beginLongUpload(t, u, 6)
+
+	set(func(r *http.Request, _ string) (int, string) {
+		if isForClient(r) {
+			time.Sleep(2 * time.Second) // a slow index, which has the list of pieces of each large part
+		}
+		return 0, ""
+	})
+
+	got := u.Want(t, "200 BadDigest", "POST "+upload, list, crcHeader, "AAAAAA==")
+	require.Regexp(t, `^<\?xml [^>]*>\n +<Error>`, string(got.Body))
+	u.Want(t, "404", "HEAD /key", "")
+
+	got = u.Want(t, "200", "POST "+upload, list, crcHeader, crc)
+	require.Regexp(t, `^<\?xml [^>]*>\n +<CompleteMultipartUploadResult`, string(got.Body))
+
+	var result struct{ ETag string }
+	require.NoError(t, xml.Unmarshal(got.Body, &result))
+	require.Equal(t, result.ETag, u.Want(t, "200", "HEAD /key", "").Header.Get("ETag"))
+}
+
+// s3AbortDuringChecksum aborts an upload while its completion reads the parts. That must add no version.
+func s3AbortDuringChecksum(t *testing.T, s *suite.Store) {
+	s, set := s.Interfere(t)
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	upload, list, crc := beginLongUpload(t, u, 1)
+
+	var isHeld atomic.Bool
+	await, release := Hold(t, set, func(r *http.Request, body string) bool {
+		readsPart := isForClient(r) && strings.Contains(r.URL.Path+body, "/00002")
+		return readsPart && !isHeld.Swap(true)
+	})
+	finish := u.begin(t, "POST "+upload, list, crcHeader, crc)
+	answered := make(chan suite.Answer, 1)
+	go func() { answered <- finish() }()
+
+	await()
+	b.Owner(t, 1).Want(t, "204", "DELETE "+upload, "")
+	release()
+
+	require.Equal(t, "NoSuchUpload", Field(<-answered, "Code"))
+	u.Want(t, "404", "HEAD /key", "")
 }

@@ -34,6 +34,8 @@ func partTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3PartChecksums", Run: s3PartChecksums},
 		{Name: "S3UnannouncedChecksum", Run: s3UnannouncedChecksum},
+		{Name: "S3LargeUnannouncedChecksum", Run: s3LargeUnannouncedChecksum, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3AbortDuringChecksum", Run: s3AbortDuringChecksum, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3CompleteAgain", Run: s3CompleteAgain, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3ManyParts", Run: s3ManyParts, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3TooManyPieces", Run: s3TooManyPieces, Needs: suite.Exclusive | suite.Simulated},
@@ -49,6 +51,7 @@ func partTests() []suite.Test {
 func attributeTests() []suite.Test {
 	return []suite.Test{
 		{Name: "S3ObjectAttributes", Run: s3ObjectAttributes},
+		{Name: "S3SlowUnannouncedChecksum", Run: s3SlowUnannouncedChecksum, Needs: suite.OwnStore | suite.Simulated},
 	}
 }
 

@@ -74,6 +74,12 @@ func withoutPartCount(value string) string {
 	return sum
 }
 
+// isSameChecksum reports whether a client has sent the actual checksum. It may leave out the number
+// of parts.
+func isSameChecksum(sent, actual string) bool {
+	return sent == actual || sent == withoutPartCount(actual)
+}
+
 // parseChecksum returns the algorithm that a client has chosen, or "". It also returns the checksum
 // if that is in the header, and not in a trailer after the body.
 func parseChecksum(header http.Header) (algorithm, value string, err error) {
@@ -184,12 +190,12 @@ func verifyObjectChecksum(requestHeader http.Header, versionHeaders map[string]s
 	}
 
 	for algorithm := range algorithms {
-		want := withoutPartCount(requestHeader.Get(checksumPrefix + algorithm))
-		got := withoutPartCount(versionHeaders[checksumPrefix+algorithm])
+		want := requestHeader.Get(checksumPrefix + algorithm)
+		got := versionHeaders[checksumPrefix+algorithm]
 		if want == "" || got == "" { // see verifyUnannounced
 			continue
 		}
-		if want != got {
+		if !isSameChecksum(want, got) {
 			return refuse("BadDigest", "%s%s is %s, but the parts have %s", checksumPrefix, algorithm, want, got)
 		}
 	}
@@ -326,23 +332,17 @@ func (s *Service) setCopyChecksum(
 
 // computeChecksum reads the content of a version, and returns its checksum in base64.
 func (s *Service) computeChecksum(ctx context.Context, algorithm string, version es.Metadata) (string, error) {
-	hasher := newHash(algorithm)
-	if err := s.copyContent(ctx, hasher, version); err != nil {
-		return "", err
-	}
-	return base64Sum(hasher), nil
-}
-
-// copyContent writes the content of a version to w.
-func (s *Service) copyContent(ctx context.Context, w io.Writer, version es.Metadata) error {
 	content, err := s.Objects.OpenRange(ctx, version, 0, version.Size)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer content.Close() // never fails
 
-	_, err = io.Copy(w, content)
-	return err
+	hasher := newHash(algorithm)
+	if _, err := io.Copy(hasher, content); err != nil {
+		return "", err
+	}
+	return base64Sum(hasher), nil
 }
 
 // polynomials of the CRCs, in reversed notation.

@@ -106,7 +106,10 @@ func (s *Service) firstResultOr(r *request, requested []requestedPart, requestEr
 	if etag(first) != etagOfParts(requested) {
 		return es.Metadata{}, requestErr
 	}
-	if err := verifyObjectChecksum(r.Header, first.Headers); err != nil {
+	if err := r.verifySizeAndChecksum(first); err != nil {
+		return es.Metadata{}, err
+	}
+	if err := s.verifyUnannouncedAgain(r, first); err != nil {
 		return es.Metadata{}, err
 	}
 	if err := s.Metadata.Confirm(r.Context(), first.Name, first); err != nil {
@@ -136,15 +139,11 @@ func (s *Service) assemble(r *request, upload es.Metadata, requested []requested
 	if err := setMultipartChecksum(version.Headers, parts); err != nil {
 		return es.Metadata{}, err
 	}
-	if err := verifyObjectChecksum(r.Header, version.Headers); err != nil {
+	if err := r.verifySizeAndChecksum(version); err != nil {
 		return es.Metadata{}, err
 	}
 	if err := s.verifyUnannounced(r, version, parts); err != nil {
 		return es.Metadata{}, err
-	}
-	wantSize := r.Header.Get("X-Amz-Mp-Object-Size")
-	if wantSize != "" && wantSize != strconv.FormatInt(version.Size, 10) {
-		return es.Metadata{}, refuse("InvalidRequest", "the parts have %d bytes, not %s", version.Size, wantSize)
 	}
 
 	if err := s.setPieces(ctx, &version, parts); err != nil {
@@ -161,6 +160,15 @@ func (s *Service) assemble(r *request, upload es.Metadata, requested []requested
 		return es.Metadata{}, err
 	}
 	return version, nil
+}
+
+// verifySizeAndChecksum compares a version with what the headers of its completion say about it.
+func (r *request) verifySizeAndChecksum(version es.Metadata) error {
+	wantSize := r.Header.Get("X-Amz-Mp-Object-Size")
+	if wantSize != "" && wantSize != strconv.FormatInt(version.Size, 10) {
+		return refuse("InvalidRequest", "the parts have %d bytes, not %s", version.Size, wantSize)
+	}
+	return verifyObjectChecksum(r.Header, version.Headers)
 }
 
 // newMultipartVersion returns a version with the headers of an upload and the sizes of its parts.

@@ -2,7 +2,10 @@ package s3
 
 import (
 	"context"
+	"fmt"
+	"hash"
 	"io"
+	"strconv"
 	"strings"
 
 	"gostore/chapter11/es"
@@ -18,7 +21,15 @@ type bothChecksums struct {
 }
 
 func (b bothChecksums) include(sum string) bool {
-	return sum == b.full || withoutPartCount(sum) == withoutPartCount(b.composite)
+	return sum == b.full || isSameChecksum(sum, b.composite)
+}
+
+// verify returns an error unless b includes the checksum that a client has sent.
+func (b bothChecksums) verify(algorithm, want string) error {
+	if !b.include(want) {
+		return refuse("BadDigest", "the parts do not have the %s%s %.100s", checksumPrefix, algorithm, want)
+	}
+	return nil
 }
 
 // canRefute reports whether a checksum is certainly wrong unless b includes it.
@@ -27,37 +38,58 @@ func (b bothChecksums) canRefute(sum string) bool {
 	return b.composite != "" && (isComposite || b.full != "")
 }
 
-// verifyUnannounced verifies the checksum of a completion if the version has none with its
-// algorithm. It uses the checksums of the parts, or else reads the parts. If that would take more
-// than maxRehashedSize bytes, it accepts the checksum.
-func (s *Service) verifyUnannounced(r *request, version es.Metadata, parts []es.Metadata) error {
-	algorithm, want, err := parseChecksum(r.Header)
-	if err != nil {
-		return err
+// unannouncedChecksum returns the checksum of a completion if the version has none with its
+// algorithm. Otherwise want is "".
+func (r *request) unannouncedChecksum(version es.Metadata) (algorithm, want string, err error) {
+	algorithm, want, err = parseChecksum(r.Header)
+	if err != nil || version.Headers[checksumPrefix+algorithm] != "" {
+		return "", "", err
 	}
-	if want == "" || version.Headers[checksumPrefix+algorithm] != "" {
-		return nil
+	return algorithm, want, nil
+}
+
+// verifyUnannounced verifies such a checksum before the version is added. It uses the checksums of
+// the parts, or else reads the parts.
+func (s *Service) verifyUnannounced(r *request, version es.Metadata, parts []es.Metadata) error {
+	algorithm, want, err := r.unannouncedChecksum(version)
+	if err != nil || want == "" {
+		return err
 	}
 
 	got, err := combineBoth(algorithm, parts)
 	if err != nil {
 		return err
 	}
+	if got.include(want) || got.canRefute(want) {
+		return got.verify(algorithm, want)
+	}
 
-	if !got.include(want) && !got.canRefute(want) {
-		if version.Size > maxRehashedSize {
-			return nil
-		}
-		got, err = s.computeBoth(r.Context(), algorithm, parts)
-		if err != nil {
+	hasher := newBothHasher(algorithm)
+	for _, part := range parts {
+		if err := s.hashParts(r.Context(), hasher, part, []int64{part.Size}); err != nil {
 			return err
 		}
 	}
-
-	if !got.include(want) {
-		return refuse("BadDigest", "the parts do not have the %s%s %.100s", checksumPrefix, algorithm, want)
+	if err := hasher.sums().verify(algorithm, want); err != nil {
+		return err
 	}
-	return nil
+
+	_, err = s.findUpload(r) // reading may take long, and the upload may have been aborted meanwhile
+	return err
+}
+
+// verifyUnannouncedAgain is for a repeated completion. The parts are gone, so it reads the version.
+func (s *Service) verifyUnannouncedAgain(r *request, version es.Metadata) error {
+	algorithm, want, err := r.unannouncedChecksum(version)
+	if err != nil || want == "" {
+		return err
+	}
+
+	hasher := newBothHasher(algorithm)
+	if err := s.hashParts(r.Context(), hasher, version, partSizes(version)); err != nil {
+		return err
+	}
+	return hasher.sums().verify(algorithm, want)
 }
 
 // combineBoth returns the checksums that follow from the stored ones of the parts.
@@ -74,16 +106,46 @@ func combineBoth(algorithm string, parts []es.Metadata) (bothChecksums, error) {
 	return sums, err
 }
 
-// computeBoth reads the parts, and returns both checksums.
-func (s *Service) computeBoth(ctx context.Context, algorithm string, parts []es.Metadata) (bothChecksums, error) {
-	ofObject := newHash(algorithm)
-	ofSums := newHash(algorithm)
-	for _, part := range parts {
-		ofPart := newHash(algorithm)
-		if err := s.copyContent(ctx, io.MultiWriter(ofObject, ofPart), part); err != nil {
-			return bothChecksums{}, err
-		}
-		ofSums.Write(ofPart.Sum(nil))
+// hashParts reads a version that consists of parts with these sizes, and adds them to hasher.
+func (s *Service) hashParts(ctx context.Context, hasher *bothHasher, version es.Metadata, sizes []int64) error {
+	content, err := s.Objects.OpenRange(ctx, version, 0, version.Size)
+	if err != nil {
+		return err
 	}
-	return bothChecksums{full: base64Sum(ofObject), composite: base64Sum(ofSums)}, nil
+	defer content.Close() // never fails
+
+	for _, size := range sizes {
+		if err := hasher.addPart(content, size); err != nil {
+			return fmt.Errorf("compute the checksum of part %d: %w", hasher.count+1, err)
+		}
+	}
+	return nil
+}
+
+// bothHasher computes both checksums from the bytes of the parts.
+type bothHasher struct {
+	algorithm string
+	ofObject  hash.Hash
+	ofSums    hash.Hash
+	count     int // of the parts so far
+}
+
+func newBothHasher(algorithm string) *bothHasher {
+	return &bothHasher{algorithm: algorithm, ofObject: newHash(algorithm), ofSums: newHash(algorithm)}
+}
+
+// addPart reads the next part from content.
+func (h *bothHasher) addPart(content io.Reader, size int64) error {
+	ofPart := newHash(h.algorithm)
+	if _, err := io.CopyN(io.MultiWriter(h.ofObject, ofPart), content, size); err != nil {
+		return err
+	}
+
+	h.ofSums.Write(ofPart.Sum(nil))
+	h.count++
+	return nil
+}
+
+func (h *bothHasher) sums() bothChecksums {
+	return bothChecksums{full: base64Sum(h.ofObject), composite: base64Sum(h.ofSums) + "-" + strconv.Itoa(h.count)}
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"strconv"
@@ -56,13 +57,14 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	version, err := s.completeOnce(r, body.Parts, repeatedLock)
+	response := newSlowResponse(w, r)
+	version, err := s.completeOnce(r, body.Parts, repeatedLock, response)
 	if err != nil {
-		return err
+		return response.fail(err)
 	}
 
-	r.setNewVersionHeader(w, version)
-	return sendXML(w, completeUploadResult{
+	r.setNewVersionHeader(w, version) // too late if the response has begun
+	return response.send(completeUploadResult{
 		Location: r.objectURL(),
 		Bucket:   r.bucket,
 		Key:      echoedKey(r.key),
@@ -74,10 +76,14 @@ func (s *Service) completeUpload(w http.ResponseWriter, r *request) error {
 // completeOnce adds the version of an upload, and ends the upload. A client that gets no response
 // in time repeats the request, perhaps while the first one is still running. The repeated request
 // returns the version that the first one added, as long as that version exists.
-func (s *Service) completeOnce(r *request, requested []requestedPart, repeatedLock lock.Lock) (es.Metadata, error) {
+//
+// progress gets all content that is read to verify a checksum.
+func (s *Service) completeOnce(
+	r *request, requested []requestedPart, repeatedLock lock.Lock, progress io.Writer,
+) (es.Metadata, error) {
 	upload, err := s.findUpload(r)
 	if err != nil {
-		first, err := s.firstResultOr(r, requested, err)
+		first, err := s.firstResultOr(r, requested, progress, err)
 		if err != nil {
 			return es.Metadata{}, err
 		}
@@ -88,13 +94,13 @@ func (s *Service) completeOnce(r *request, requested []requestedPart, repeatedLo
 	}
 
 	bucket := r.settings
-	version, err := s.assemble(r, upload, requested)
+	version, err := s.assemble(r, upload, requested, progress)
 	isOwn := err == nil
 	if !isOwn {
 		r.settings = bucket // assemble may have failed because another bucket has the name now
 
 		// The first request may have crashed before it ended the upload, so go on with its result.
-		version, err = s.firstResultOr(r, requested, err)
+		version, err = s.firstResultOr(r, requested, progress, err)
 		if err != nil {
 			return es.Metadata{}, err
 		}
@@ -117,7 +123,9 @@ func (s *Service) completeOnce(r *request, requested []requestedPart, repeatedLo
 
 // firstResultOr returns the version that an earlier request has made of the same parts. If there is
 // none, it returns requestErr, the error with which this request has failed.
-func (s *Service) firstResultOr(r *request, requested []requestedPart, requestErr error) (es.Metadata, error) {
+func (s *Service) firstResultOr(
+	r *request, requested []requestedPart, progress io.Writer, requestErr error,
+) (es.Metadata, error) {
 	first, err := s.findCompletedVersion(r)
 	if errors.Is(err, es.ErrNotFound) {
 		return es.Metadata{}, requestErr
@@ -129,7 +137,10 @@ func (s *Service) firstResultOr(r *request, requested []requestedPart, requestEr
 	if etag(first) != etagOfParts(requested) {
 		return es.Metadata{}, requestErr
 	}
-	if err := verifyObjectChecksum(r.Header, first.Headers); err != nil {
+	if err := r.verifySizeAndChecksum(first); err != nil {
+		return es.Metadata{}, err
+	}
+	if err := s.verifyUnannouncedAgain(r, first, progress); err != nil {
 		return es.Metadata{}, err
 	}
 	if err := s.Metadata.Confirm(r.Context(), first.Name, first); err != nil {
@@ -140,7 +151,9 @@ func (s *Service) firstResultOr(r *request, requested []requestedPart, requestEr
 
 // assemble adds a version that lists the pieces of the requested parts: the blobs that hold their
 // bytes. It fails if the upload has already added a version.
-func (s *Service) assemble(r *request, upload es.Metadata, requested []requestedPart) (es.Metadata, error) {
+func (s *Service) assemble(
+	r *request, upload es.Metadata, requested []requestedPart, progress io.Writer,
+) (es.Metadata, error) {
 	ctx := r.Context()
 	stored, err := s.storedParts(ctx, r.uploadID())
 	if err != nil {
@@ -159,15 +172,11 @@ func (s *Service) assemble(r *request, upload es.Metadata, requested []requested
 	if err := setMultipartChecksum(version.Headers, parts); err != nil {
 		return es.Metadata{}, err
 	}
-	if err := verifyObjectChecksum(r.Header, version.Headers); err != nil {
+	if err := r.verifySizeAndChecksum(version); err != nil {
 		return es.Metadata{}, err
 	}
-	if err := s.verifyUnannounced(r, version, parts); err != nil {
+	if err := s.verifyUnannounced(r, version, parts, progress); err != nil {
 		return es.Metadata{}, err
-	}
-	wantSize := r.Header.Get("X-Amz-Mp-Object-Size")
-	if wantSize != "" && wantSize != strconv.FormatInt(version.Size, 10) {
-		return es.Metadata{}, refuse("InvalidRequest", "the parts have %d bytes, not %s", version.Size, wantSize)
 	}
 
 	if err := s.setPieces(ctx, &version, parts); err != nil {
@@ -190,6 +199,15 @@ func (s *Service) addAssembled(r *request, version es.Metadata) (int64, error) {
 	notCompleted := func(es.Metadata) error { return s.checkNotCompleted(r) }
 	condition := r.writeCondition().And(notCompleted)
 	return s.Leases.AddCopy(r.Context(), version, condition)
+}
+
+// verifySizeAndChecksum compares a version with what the headers of its completion say about it.
+func (r *request) verifySizeAndChecksum(version es.Metadata) error {
+	wantSize := r.Header.Get("X-Amz-Mp-Object-Size")
+	if wantSize != "" && wantSize != strconv.FormatInt(version.Size, 10) {
+		return refuse("InvalidRequest", "the parts have %d bytes, not %s", version.Size, wantSize)
+	}
+	return verifyObjectChecksum(r.Header, version.Headers)
 }
 
 // newMultipartVersion returns a version with the headers of an upload and the sizes of its parts.

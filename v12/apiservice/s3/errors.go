@@ -45,6 +45,7 @@ func errHashMismatch() error {
 //nolint:gochecknoglobals // never changes
 var statusByCode = map[string]int{
 	"AccessDenied":               http.StatusForbidden,
+	"BucketAlreadyOwnedByYou":    http.StatusConflict,
 	"BucketNotEmpty":             http.StatusConflict,
 	"InsufficientStorage":        http.StatusInsufficientStorage,
 	"InternalError":              http.StatusInternalServerError,
@@ -125,6 +126,15 @@ type errorResult struct {
 	RequestId string
 }
 
+func newErrorResult(r *http.Request, s3Err *Error) errorResult {
+	return errorResult{
+		Code:      s3Err.Code,
+		Message:   shorten(s3Err.Message),
+		Resource:  shorten(r.URL.Path),
+		RequestId: requestid.Of(r.Context()),
+	}
+}
+
 // toXMLError converts an error to one whose response is XML, as S3 clients expect.
 func toXMLError(r *http.Request, err error) error {
 	s3Err, status := toS3Error(err)
@@ -138,12 +148,7 @@ func toXMLError(r *http.Request, err error) error {
 	maps.Copy(response.Header, s3Err.Header)
 
 	if r.Method != http.MethodHead {
-		response.Body = encodeXML(errorResult{
-			Code:      s3Err.Code,
-			Message:   shorten(s3Err.Message),
-			Resource:  shorten(r.URL.Path),
-			RequestId: requestID,
-		})
+		response.Body = encodeXML(newErrorResult(r, s3Err))
 	}
 
 	if !strings.Contains(err.Error(), s3Err.Code) { // it is from a package that knows no S3
