@@ -2,6 +2,7 @@ package s3
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -414,7 +415,7 @@ func TestRepeatedCompletionUndoesNoLock(t *testing.T) {
 		r.settings = store.settingsOf(bucket)
 		store.editBucket(bucket, func(settings *buckets.Bucket) { settings.ID = "second" })
 
-		_, err = store.completeOnce(r, parts, lock.Lock{})
+		_, err = store.completeOnce(r, parts, lock.Lock{}, io.Discard)
 		assert.Equal(t, "NoSuchBucket", outcomeOf(err), hold)
 		assert.Equal(t, want, store.historyOf(first.Name), hold)
 	}
