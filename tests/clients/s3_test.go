@@ -45,7 +45,7 @@ func TestS3(t *testing.T) {
 			for name, test := range map[string]func(*testing.T, *s3User){
 				"aws-cli": awsCLI, "boto3": boto3, "rclone": rclone, "restic": restic, "pyarrow": pyarrow, "Faults": faults,
 				"ResticAtQuota": resticAtQuota, "EveryOperation": everyOperation, "PointInTime": pointInTime,
-				"Locks": locks,
+				"Locks": locks, "RcloneIntoPublic": rcloneIntoPublic,
 			} {
 				t.Run(name, func(t *testing.T) { test(t, running.newS3User(t, scheme, programs)) })
 			}
@@ -202,6 +202,26 @@ func rclone(t *testing.T, u *s3User) {
 	require.Error(t, err, "%s", out)
 	require.NotContains(t, u.run(t, "aws", "s3api", "get-bucket-acl", "--bucket", strings.TrimPrefix(remote, "store:")), "AllUsers")
 	u.run(t, "rclone", "purge", remote)
+}
+
+// rcloneIntoPublic checks that rclone goes on if CreateBucket reports that the bucket is not private.
+func rcloneIntoPublic(t *testing.T, u *s3User) {
+	files, bucket := u.newFiles(t, 0), newBucket()
+	remote := "store:" + bucket
+	u.run(t, "aws", "s3api", "create-bucket", "--bucket", bucket, "--acl", "public-read")
+
+	out, err := u.command("aws", "s3api", "create-bucket", "--bucket", bucket, "--acl", "private").CombinedOutput()
+	require.Error(t, err, "%s", out)
+	require.Contains(t, string(out), "BucketAlreadyOwnedByYou")
+
+	u.run(t, "rclone", "mkdir", remote)
+	u.run(t, "rclone", "mkdir", "--s3-acl", "private", remote)
+	u.run(t, "rclone", "copy", "--s3-bucket-acl", "private", files, remote+"/folder")
+	u.run(t, "rclone", "copyto", "--s3-bucket-acl", "private", filepath.Join(files, "empty"), remote+"/file")
+	u.run(t, "rclone", "check", files, remote+"/folder")
+
+	out, err = u.command("rclone", "copyto", "--s3-acl", "private", filepath.Join(files, "empty"), remote+"/secret").CombinedOutput()
+	require.Error(t, err, "%s", out)
 }
 
 // pointInTime restores a bucket with rclone, after a thief has overwritten its files. He has also added a key that XML

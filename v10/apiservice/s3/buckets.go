@@ -19,13 +19,16 @@ type createBucketBody struct {
 }
 
 // createBucket creates a bucket. If the bucket exists, it succeeds and changes nothing: rclone
-// sends this request before it uploads a file, with the ACL that is meant for the file.
+// sends this request before it uploads a file.
 func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 	if err := checkBucketName(r.bucket); err != nil {
 		return err
 	}
 	if strings.EqualFold(r.Header.Get("X-Amz-Bucket-Object-Lock-Enabled"), "true") {
 		return refuse("NotImplemented", "objects cannot be locked")
+	}
+	if _, err := parseACL(r.Header, s.Root.Key); err != nil {
+		return err
 	}
 
 	if r.ContentLength != 0 {
@@ -49,10 +52,6 @@ func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 
 // addBucket stores a new bucket, unless another request was faster.
 func (s *Service) addBucket(r *request) error {
-	if _, err := parseACL(r.Header, s.Root.Key); err != nil {
-		return err
-	}
-
 	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
 		if all[r.bucket].Exists() {
 			return nil

@@ -21,58 +21,100 @@ type createBucketBody struct {
 	unknownXML
 }
 
-// createBucket creates a bucket. If the bucket exists, it succeeds and changes nothing: rclone
-// sends this request before it uploads a file, with the ACL that is meant for the file.
+// wantedBucket has the settings that a CreateBucket names.
+type wantedBucket struct {
+	acl      string // "" if it names none
+	tags     []buckets.Tag
+	withLock bool
+}
+
+// createBucket creates a bucket. If the bucket exists, it changes nothing, and succeeds if the bucket
+// is as the client wants it: rclone sends this request before it uploads a file.
 func (s *Service) createBucket(w http.ResponseWriter, r *request) error {
 	if err := checkBucketName(r.bucket); err != nil {
 		return err
 	}
-	withLock, err := r.wantsObjectLock()
+	wanted, err := s.parseWantedBucket(w, r)
 	if err != nil {
 		return err
 	}
-	if withLock {
-		if err := s.requireLockFormat(r); err != nil {
-			return err
-		}
+	if wanted.withLock {
 		defer s.awaitCaches() // they may have an earlier bucket with this name, without versioning
-	}
-
-	var wanted createBucketBody
-	if r.ContentLength != 0 {
-		if err := s.readXML(w, r, &wanted); err != nil {
-			return err
-		}
-		if err := checkTags(wanted.Tags, maxBucketTags); err != nil {
-			return err
-		}
 	}
 
 	w.Header().Set("Location", "/"+r.bucket)
 	w.Header().Set("X-Amz-Bucket-Arn", arnPrefix+r.bucket)
 	if r.settings.Exists() {
 		// The request that created it may have failed. Only a write shows that the bucket will stay.
-		err := s.editBucket(r, func(bucket *buckets.Bucket) error { return r.checkExisting(*bucket, withLock) })
+		err := s.editBucket(r, func(bucket *buckets.Bucket) error { return r.checkExisting(*bucket, wanted) })
 		if !hasCode(err, "NoSuchBucket") {
-			httpd.AddLogField(w, "existed", "true") // so the request's ACL and tags had no effect
+			httpd.AddLogField(w, "existed", "true")
 			return err
 		}
 	}
-	return s.addBucket(r, wanted.Tags, withLock)
+	return s.addBucket(r, wanted)
 }
 
-// addBucket stores a new bucket with the request's ACL, unless another request was faster.
-func (s *Service) addBucket(r *request, tags []buckets.Tag, withLock bool) error {
+// parseWantedBucket reads the headers and the body of a CreateBucket.
+func (s *Service) parseWantedBucket(w http.ResponseWriter, r *request) (wantedBucket, error) {
 	acl, err := parseACL(r.Header, r.account.Key)
 	if err != nil {
-		return err
+		return wantedBucket{}, err
 	}
-	if acl == aclPublicRead {
+
+	withLock, err := r.wantsObjectLock()
+	if err != nil {
+		return wantedBucket{}, err
+	}
+	if withLock {
+		if err := s.requireLockFormat(r); err != nil {
+			return wantedBucket{}, err
+		}
+	}
+
+	var body createBucketBody
+	if r.ContentLength != 0 {
+		if err := s.readXML(w, r, &body); err != nil {
+			return wantedBucket{}, err
+		}
+		if err := checkTags(body.Tags, maxBucketTags); err != nil {
+			return wantedBucket{}, err
+		}
+	}
+	return wantedBucket{acl: acl, tags: body.Tags, withLock: withLock}, nil
+}
+
+// checkExisting returns an error unless a bucket has the settings that a CreateBucket names. After a
+// 200, the client would rely on them.
+func (r *request) checkExisting(bucket buckets.Bucket, wanted wantedBucket) error {
+	// rclone goes on after this code. It sends the ACL that is meant for a file,
+	// and the PUT of that file is checked again.
+	const exists = "BucketAlreadyOwnedByYou"
+
+	isMissing := func(tag buckets.Tag) bool { return !slices.Contains(bucket.Tags, tag) }
+	switch {
+	case wanted.withLock && !bucket.ObjectLock:
+		return refuse("InvalidBucketState", "bucket %s exists, without object lock: %s", r.bucket, useObjectLock)
+	case wanted.acl == aclPrivate && bucket.Public:
+		return refuse(exists, "bucket %s exists, and is public: change that with PutBucketAcl", r.bucket)
+	case wanted.acl == aclPrivate && bucket.Policy != "":
+		return refuse(exists, "bucket %s exists, and a policy publishes it: end that with DeleteBucketPolicy", r.bucket)
+	case wanted.acl == aclPublicRead && !bucket.Public:
+		return refuse(exists, "bucket %s exists, with the ACL private: change that with PutBucketAcl", r.bucket)
+	case slices.ContainsFunc(wanted.tags, isMissing):
+		return refuse(exists, "bucket %s exists, without these tags: set them with PutBucketTagging", r.bucket)
+	}
+	return nil
+}
+
+// addBucket stores a new bucket, unless another request was faster.
+func (s *Service) addBucket(r *request, wanted wantedBucket) error {
+	if wanted.acl == aclPublicRead {
 		if err := r.requireAdmin("publish it"); err != nil {
 			return err
 		}
 	}
-	if withLock {
+	if wanted.withLock {
 		if err := r.requireAdmin("enable object lock"); err != nil {
 			return err
 		}
@@ -80,17 +122,17 @@ func (s *Service) addBucket(r *request, tags []buckets.Tag, withLock bool) error
 
 	return s.buckets.Change(r.Context(), func(all map[string]buckets.Bucket) error {
 		if existing := all[r.bucket]; existing.Exists() {
-			return r.checkExisting(existing, withLock)
+			return r.checkExisting(existing, wanted)
 		}
 
 		bucket := buckets.Bucket{
 			ID:      rand.Text(),
 			Created: time.Now().UTC(),
 			Owner:   r.account.Key,
-			Public:  acl == aclPublicRead,
-			Tags:    tags,
+			Public:  wanted.acl == aclPublicRead,
+			Tags:    wanted.tags,
 		}
-		if withLock {
+		if wanted.withLock {
 			bucket.ObjectLock = true
 			bucket.Versioning = "Enabled"
 		}

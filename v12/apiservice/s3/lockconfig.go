@@ -159,15 +159,6 @@ func (r *request) wantsObjectLock() (bool, error) {
 	return false, refuse("InvalidArgument", "%s must be true or false", name)
 }
 
-// checkExisting returns an error if a client wants to create a bucket with object lock, but the
-// bucket exists without. After a 200, the client would rely on the lock.
-func (r *request) checkExisting(bucket buckets.Bucket, withLock bool) error {
-	if withLock && !bucket.ObjectLock {
-		return refuse("InvalidBucketState", "bucket %s exists, without object lock: %s", r.bucket, useObjectLock)
-	}
-	return nil
-}
-
 // requireLockFormat returns an error unless the format of the index keeps older releases away, which
 // would remove locked versions. Only the operator raises it: that stops their machines.
 func (s *Service) requireLockFormat(r *request) error {
