@@ -433,7 +433,7 @@ func s3RefusalsAreLogged(t *testing.T, s *suite.Store) {
 	u.Want(t, "200 NoSuchVersion", "POST ?delete", "<Delete>"+versionXML("1-"+longID)+"</Delete>")
 	suite.AwaitLine(t, log, b.Name+`.* keys=1 refused=1 reasons="1 NoSuchVersion: .{1,400}" request_id=`)
 
-	u.Want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+	u.Want(t, "200", "PUT ", "")
 	suite.AwaitLine(t, log, `method=PUT path=/`+b.Name+` status=200 .* existed=true `)
 }
 

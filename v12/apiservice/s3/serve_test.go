@@ -206,8 +206,8 @@ func TestChangesOfBucket(t *testing.T) {
 		{"admin", "PUT /BUCKET | X-Amz-Acl: public-read", allowed, "public"},
 		{"writer", "DELETE /BUCKET", allowed, "missing"},
 		{"writer", "PUT /BUCKET | X-Amz-Acl: private | <CreateBucketConfiguration/>", allowed, "private"},
-		{"admin", "PUT /BUCKET | X-Amz-Acl: public-read", allowed, "private"},
-		{"writer", "PUT /BUCKET | X-Amz-Acl: public-read", allowed, "private"},
+		{"admin", "PUT /BUCKET | X-Amz-Acl: public-read", "BucketAlreadyOwnedByYou", "private"},
+		{"writer", "PUT /BUCKET | X-Amz-Acl: public-read", "BucketAlreadyOwnedByYou", "private"},
 		{"admin", "HEAD /BUCKET | X-Amz-Expected-Bucket-Owner: writer", allowed, "private"},
 
 		{"writer", "PUT /BUCKET?acl | X-Amz-Acl: private", allowed, "private"},
