@@ -1,6 +1,8 @@
 package s3
 
 import (
+	"crypto/hmac"
+	"crypto/sha1"
 	"encoding/base64"
 	"fmt"
 	"hash/crc32"
@@ -11,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/tests/suite"
@@ -22,6 +25,7 @@ func requestTests() []suite.Test {
 		{Name: "S3NoObjectLock", Run: s3NoObjectLock},
 		{Name: "S3Headers", Run: s3Headers},
 		{Name: "S3HeadersInQuery", Run: s3HeadersInQuery},
+		{Name: "S3LinkWithNameAndType", Run: s3LinkWithNameAndType},
 		{Name: "S3CreateBucketAgain", Run: s3CreateBucketAgain},
 		{Name: "S3Unconfigured", Run: s3Unconfigured},
 		{Name: "S3OddListings", Run: s3OddListings},
@@ -91,6 +95,35 @@ func s3HeadersInQuery(t *testing.T, s *suite.Store) {
 	require.Equal(t, "blue", got.Get("X-Amz-Meta-Color"))
 }
 
+// s3LinkWithNameAndType uses links of Version 2 with a file name and a type. The type has the signature of the end of
+// the name, so a user who chooses the name could turn an image into a web page.
+func s3LinkWithNameAndType(t *testing.T, s *suite.Store) {
+	b := NewBucket(t, s)
+	u := b.Owner(t, 0)
+	u.Want(t, "200", "PUT /key", "body", "Content-Type", "image/png")
+
+	const name = "response-content-disposition=inline"
+	for query, want := range map[string]string{
+		name:                              "200",
+		"response-content-type=text/html": "200",
+		name + "&response-content-type=image/png": "200",
+		name + "&response-content-type=text/html": "403 AccessDenied",
+		name + "&versionId=null":                  "403 AccessDenied",
+	} {
+		expires := fmt.Sprint(time.Now().Add(time.Hour).Unix())
+		sum := hmac.New(sha1.New, []byte(u.Secret))
+		sum.Write([]byte("GET\n\n\n" + expires + "\n/" + b.Name + "/key?" + query))
+		signature := base64.StdEncoding.EncodeToString(sum.Sum(nil))
+		credentials := url.Values{"AWSAccessKeyId": {u.Key}, "Expires": {expires}, "Signature": {signature}}
+
+		got := s.SendWith(t, http.MethodGet, u.URL+"/key?"+query+"&"+credentials.Encode(), http.Header{}, nil)
+		assert.Equal(t, want, outcome(got), query)
+		if got.Status == http.StatusForbidden {
+			assert.Contains(t, Field(got, "Message"), "Version 4")
+		}
+	}
+}
+
 // s3CreateBucketAgain checks that a bucket keeps its objects and settings when an account creates it again, as rclone
 // does before an upload.
 func s3CreateBucketAgain(t *testing.T, s *suite.Store) {
@@ -99,6 +132,7 @@ func s3CreateBucketAgain(t *testing.T, s *suite.Store) {
 	u.Want(t, "200", "PUT /key", "body")
 
 	u.Want(t, "200", "PUT ", "", "X-Amz-Acl", "private")
+	u.Want(t, "501 NotImplemented", "PUT ", "", "X-Amz-Acl", "public-read-write")
 	u.Want(t, "200", "PUT ", inEurope)
 	requireSameBucket(t, b)
 }
@@ -110,7 +144,7 @@ func s3OthersCreateBucketAgain(t *testing.T, s *suite.Store) {
 	u.Want(t, "200", "PUT /key", "body")
 
 	for _, u := range []User{u, addAccount(t, u, cluster.Account{Write: []string{b.Name}})} {
-		u.Want(t, "200", "PUT ", "", "X-Amz-Acl", "public-read")
+		u.Want(t, "409 BucketAlreadyOwnedByYou", "PUT ", "", "X-Amz-Acl", "public-read")
 		u.Want(t, "200", "PUT ", inEurope)
 	}
 	addAccount(t, u, cluster.Account{Read: []string{b.Name}}).Want(t, "403 AccessDenied", "PUT ", "")

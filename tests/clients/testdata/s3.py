@@ -44,6 +44,19 @@ except s3.exceptions.ClientError as e:
 url = s3.generate_presigned_url("get_object", Params={"Bucket": bucket, "Key": "large"})
 assert urllib.request.urlopen(url).read() == large
 
+
+def status_of_download(name, **more):
+    """Signs a link with a file name. Then it cuts the name at each &, as the holder of the link could."""
+    params = {"Bucket": bucket, "Key": "large", "ResponseContentDisposition": "attachment; filename=" + name, **more}
+    link = s3.generate_presigned_url("get_object", Params=params)
+    return urllib3.request("GET", link.replace("%26", "&").replace("%3D", "=")).status
+
+
+assert status_of_download("a.bin") == 200
+assert status_of_download("a.bin", ResponseContentType=s3.head_object(Bucket=bucket, Key="large")["ContentType"]) == 200
+assert status_of_download("a&versionId=null") == 403
+assert status_of_download("a&response-content-type=text/html") == 403
+
 url = s3.generate_presigned_url("list_objects_v2", Params={"Bucket": bucket, "Prefix": "folder/"})
 try:
     urllib.request.urlopen(url)

@@ -48,12 +48,17 @@ func VerifyV2(r *http.Request, bucket, key string, secrets Secrets, now time.Tim
 		return Signature{}, err
 	}
 
+	headerLines := amzHeaderLines(r.Header, query)
+	if err := checkHeaderLines(headerLines); err != nil {
+		return Signature{}, err
+	}
+
 	// Sign all values. Otherwise a second Content-Type could turn an image into a web page.
 	contentMD5 := strings.Join(r.Header.Values("Content-MD5"), ",")
 	contentType := strings.Join(r.Header.Values("Content-Type"), ",")
 
 	lines := []string{r.Method, contentMD5, contentType, query.Get("Expires")}
-	lines = append(lines, amzHeaderLines(r.Header, query)...)
+	lines = append(lines, headerLines...)
 	lines = append(lines, resource)
 
 	computed := signV2(secret, strings.Join(lines, "\n"))
@@ -111,13 +116,16 @@ func canonicalResource(path string, query url.Values) (string, error) {
 
 		for _, value := range values {
 			if hidesParameter(name, value) {
-				return "", refuse("AccessDenied",
-					"the parameter %.80q is ambiguous in Signature Version 2: set the client to Version 4", name)
+				return "", errAmbiguous(name)
 			}
 			covered = append(covered, name+"="+value)
 		}
 	}
+
 	slices.Sort(covered)
+	if err := checkParameterOrder(covered); err != nil {
+		return "", err
+	}
 
 	path = escape(path, "/")
 	if len(covered) == 0 {
@@ -143,22 +151,4 @@ func isSignedWithValue(name string) bool {
 		return true
 	}
 	return strings.HasPrefix(name, "response-")
-}
-
-// hidesParameter reports whether other parameters would be signed as the same text. Version 2 signs
-// them without escaping. So a%26versionId%3D1 has the signature of a&versionId=1, but would return
-// the newest version. Any other & is harmless, as in the file name Q&A.pdf.
-func hidesParameter(name, value string) bool {
-	if strings.ContainsAny(name, "&=") {
-		return true
-	}
-
-	parts := strings.Split(value, "&")
-	for _, part := range parts[1:] {
-		hidden, _, _ := strings.Cut(part, "=")
-		if isSignedWithoutValue(hidden) || isSignedWithValue(hidden) {
-			return true
-		}
-	}
-	return false
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"gostore/chapter12/apiservice/signature"
 	"gostore/chapter12/buckets"
 	"gostore/common/httpd"
 )
@@ -254,6 +255,21 @@ func checkWellFormed(r *request) error {
 		return err
 	}
 	return httpd.NoPartialPut(r.Request)
+}
+
+// checkTypeInV2 refuses a link of Signature Version 2 that has a file name, and changes the object's
+// type. That type has the same signature as the end of the name, which a user may have chosen.
+func (r *request) checkTypeInV2(ownType string) error {
+	hasNameAndType := r.query.Has("response-content-disposition") && r.query.Has("response-content-type")
+	if !signature.IsV2(r.query) || !hasNameAndType {
+		return nil
+	}
+
+	if r.query.Get("response-content-type") != ownType {
+		return refuse("AccessDenied", "a file name with another type than the object's is ambiguous in "+
+			"Signature Version 2: set the client to Version 4")
+	}
+	return nil
 }
 
 // unknownXML is embedded in a struct that XML is decoded into. It collects the elements and the
