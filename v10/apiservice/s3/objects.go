@@ -274,6 +274,9 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) error {
 	}
 
 	r.setGetHeaders(w, version)
+	if err := r.checkTypeInV2(w.Header().Get("Content-Type")); err != nil {
+		return err
+	}
 	r.overrideHeaders(w.Header())
 
 	if partNumber != noPart {

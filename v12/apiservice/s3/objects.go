@@ -304,6 +304,9 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) error {
 	}
 
 	r.setGetHeaders(w, version)
+	if err := r.checkTypeInV2(w.Header().Get("Content-Type")); err != nil {
+		return err
+	}
 	if err := r.overrideHeaders(w.Header()); err != nil {
 		return err
 	}
