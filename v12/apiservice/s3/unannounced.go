@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 )
 
@@ -86,7 +87,7 @@ func (s *Service) verifyUnannouncedAgain(r *request, version es.Metadata, progre
 	}
 
 	hasher := newBothHasher(algorithm, progress)
-	if err := s.hashParts(r.Context(), hasher, version, partSizes(version)); err != nil {
+	if err := s.hashParts(r.Context(), hasher, version, buckets.PartSizes(version)); err != nil {
 		return err
 	}
 	return hasher.sums().verify(algorithm, want)
