@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gostore/chapter12/buckets"
 	"gostore/chapter12/checksums"
 	"gostore/chapter12/es"
 )
@@ -199,7 +200,7 @@ const fullCRCHeader = "X-Amz-Mp-Whole"
 func setMultipartChecksum(headers map[string]string, parts []es.Metadata) error {
 	algorithm := http.CanonicalHeaderKey(headers["X-Amz-Checksum-Algorithm"])
 	delete(headers, "X-Amz-Checksum-Algorithm")
-	headers[partChecksumsHeader] = algorithm
+	headers[buckets.PartChecksumsHeader] = algorithm
 	if algorithm == "" {
 		algorithm = defaultAlgorithm
 		headers[checksumTypeHeader] = fullObject

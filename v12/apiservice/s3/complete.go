@@ -213,7 +213,7 @@ func (r *request) verifySizeAndChecksum(version es.Metadata) error {
 // newMultipartVersion returns a version with the headers of an upload and the sizes of its parts.
 func (r *request) newMultipartVersion(upload es.Metadata, parts []es.Metadata) es.Metadata {
 	headers := maps.Clone(upload.Headers)
-	headers[partSizesHeader] = formatPartSizes(parts)
+	headers[buckets.PartSizesHeader] = formatPartSizes(parts)
 
 	// These two describe the upload itself, not the object.
 	delete(headers, buckets.MarkerHeader)
@@ -278,7 +278,7 @@ func checkPieces(version es.Metadata, parts []es.Metadata) error {
 		}
 		count += max(part.Pieces, 1) // Pieces is 0 for a part that is a single blob
 	}
-	if version.Headers[partChecksumsHeader] != "" {
+	if version.Headers[buckets.PartChecksumsHeader] != "" {
 		count++ // the piece with the checksums of the parts
 	}
 

@@ -22,11 +22,8 @@ const (
 	minPartSize = 5 << 20 // bytes; the last part may be smaller
 )
 
-// Headers of a version that a multipart upload has added.
-const (
-	partSizesHeader = buckets.PartSizesHeader
-	uploadIDHeader  = "X-Amz-Mp-Id"
-)
+// uploadIDHeader names the multipart upload that has added a version.
+const uploadIDHeader = "X-Amz-Mp-Id"
 
 func (r *request) uploadID() string { return r.query.Get("uploadId") }
 

@@ -81,17 +81,16 @@ func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, num
 // The checksums of 10,000 parts would make a version too large. So they are stored as one more
 // piece (a blob in the list that makes up the object), after the last byte of the object. No GET
 // reaches that piece, and it is repaired, copied and removed with the others. The header
-// partChecksumsHeader says that it exists, and names the algorithm.
-const partChecksumsHeader = buckets.PartChecksumsHeader
+// buckets.PartChecksumsHeader says that it exists, and names the algorithm.
 
 // appendChecksumPiece stores the checksums of the parts as a blob, and appends it to pieces. If the
-// client has chosen no algorithm or the object is empty, it removes partChecksumsHeader instead.
+// client has chosen no algorithm or the object is empty, it removes that header instead.
 func (s *Service) appendChecksumPiece(
 	ctx context.Context, version es.Metadata, parts []es.Metadata, pieces []es.Blob,
 ) ([]es.Blob, error) {
-	algorithm := version.Headers[partChecksumsHeader]
+	algorithm := version.Headers[buckets.PartChecksumsHeader]
 	if algorithm == "" || version.Size == 0 {
-		delete(version.Headers, partChecksumsHeader)
+		delete(version.Headers, buckets.PartChecksumsHeader)
 		return pieces, nil
 	}
 
@@ -110,7 +109,7 @@ func (s *Service) appendChecksumPiece(
 // noteChecksumPiece is for the error of a completion that has failed after appendChecksumPiece. The
 // parts still name all other pieces.
 func (s *Service) noteChecksumPiece(ctx context.Context, version es.Metadata, err error) error {
-	if version.Headers[partChecksumsHeader] == "" {
+	if version.Headers[buckets.PartChecksumsHeader] == "" {
 		return err
 	}
 
@@ -122,7 +121,7 @@ func (s *Service) noteChecksumPiece(ctx context.Context, version es.Metadata, er
 // are zero values if they were not stored.
 func (s *Service) readPartChecksums(ctx context.Context, version es.Metadata, skip, count int) ([]checksum, error) {
 	sums := make([]checksum, count)
-	algorithm := version.Headers[partChecksumsHeader]
+	algorithm := version.Headers[buckets.PartChecksumsHeader]
 	if !isAlgorithm(algorithm) || count == 0 {
 		return sums, nil
 	}
@@ -167,9 +166,9 @@ func (s *Service) setBodyChecksum(w http.ResponseWriter, r *request, version es.
 
 // setPartChecksum tells the client the checksum of one part, if it is known.
 func (s *Service) setPartChecksum(w http.ResponseWriter, r *request, version es.Metadata, partNumber int) error {
-	algorithm := version.Headers[partChecksumsHeader]
+	algorithm := version.Headers[buckets.PartChecksumsHeader]
 	if algorithm == "" {
-		partIsWholeObject := version.Headers[partSizesHeader] == ""
+		partIsWholeObject := version.Headers[buckets.PartSizesHeader] == ""
 		if partIsWholeObject {
 			setChecksumHeaders(w, version)
 		}
