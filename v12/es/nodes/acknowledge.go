@@ -18,6 +18,10 @@ import (
 // Acknowledge takes the response to a write, and returns when no program can read an older state any
 // longer. Usually that is immediately. The body can still be read afterwards.
 func (t *Transport) Acknowledge(ctx context.Context, response *http.Response) error {
+	if response.StatusCode >= http.StatusMultipleChoices {
+		return nil // nothing is acknowledged
+	}
+
 	if t.losses.hasSeveralMembers() {
 		missed, err := hasMissedCopy(response)
 		if err != nil {
@@ -107,10 +111,6 @@ type writeResult struct {
 
 // hasMissedCopy reports whether a write has not reached all copies. It replaces the body of response.
 func hasMissedCopy(response *http.Response) (bool, error) {
-	if response.StatusCode >= http.StatusMultipleChoices {
-		return false, nil // nothing is acknowledged, and the body may not be JSON
-	}
-
 	body, err := io.ReadAll(response.Body)
 	if err != nil {
 		return false, err
