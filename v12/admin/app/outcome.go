@@ -53,7 +53,8 @@ func (r *recovery) describePublic(found *journal.Recovery) []string {
 // whole journal has all of those. It cannot name any account, because their document is sealed.
 func (r *recovery) describeAccounts(result *journal.Recovery) []string {
 	isWhole := !result.Complete.IsZero() && len(result.Unreadable) == 0 && len(result.Silent) == 0
-	if !result.Needed || isWhole && !r.acceptRollback {
+	replacesAccounts := result.Needed || result.UndeletedAccounts
+	if !replacesAccounts || isWhole && !r.acceptRollback {
 		return nil
 	}
 	return []string{`revocations may be undone: after the recovery, repeat recent changes with "gostore-admin account"`}
