@@ -130,7 +130,7 @@ func (sw *Sweeper) applyToVersion(
 		var removed bool
 		var err error
 		switch {
-		case sw.oldVersionExpires(rule, newer):
+		case sw.oldVersionExpires(rule, entry.Metadata, newer):
 			event = "old version removed"
 			removed, err = sw.removeOld(ctx, entry.Metadata, newer)
 		case !sw.latestVersionExpires(rule, entry):
@@ -156,7 +156,7 @@ func (sw *Sweeper) applyToVersion(
 
 // oldVersionExpires reports whether a rule removes a version that has these newer versions. The
 // rule's days count from when the version was replaced, by the last one in newer.
-func (sw *Sweeper) oldVersionExpires(rule buckets.Rule, newer []es.Metadata) bool {
+func (sw *Sweeper) oldVersionExpires(rule buckets.Rule, version es.Metadata, newer []es.Metadata) bool {
 	if rule.Old == nil || len(newer) == 0 {
 		return false
 	}
@@ -167,8 +167,11 @@ func (sw *Sweeper) oldVersionExpires(rule buckets.Rule, newer []es.Metadata) boo
 		return rule.Kept() > 0
 	}
 
-	successor := newer[len(newer)-1]
-	return sw.daysHavePassed(successor.AddedAt(), rule.Old.NoncurrentDays)
+	replaced := newer[len(newer)-1].AddedAt()
+	if !replaced.IsZero() && replaced.Before(version.AddedAt()) {
+		replaced = version.AddedAt() // the successor has got its time from a clock that was behind
+	}
+	return sw.daysHavePassed(replaced, rule.Old.NoncurrentDays)
 }
 
 // latestVersionExpires reports whether entry is the latest version of its object, and a rule lets

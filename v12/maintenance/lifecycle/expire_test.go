@@ -123,9 +123,20 @@ func TestOldVersionExpires(t *testing.T) {
 		{`"Old": {}`, "v:9 v:9", false},
 		{expireAfter3, "v:9 v:9", false},
 	} {
-		got := sw.oldVersionExpires(parseRules(t, test.rule)[0], parseVersions(t, test.newer))
+		got := sw.oldVersionExpires(parseRules(t, test.rule)[0], es.Metadata{}, parseVersions(t, test.newer))
 		assert.Equal(t, test.want, got, "%+v", test)
 	}
+}
+
+// TestSuccessorFromThePast overwrites a version during a boot with an old date. It was not replaced
+// before it was added.
+func TestSuccessorFromThePast(t *testing.T) {
+	sw := &Sweeper{now: today, day: oneDay}
+	rule := parseRules(t, oldAfter3)[0]
+	successor := parseVersions(t, "v:400")
+
+	assert.False(t, sw.oldVersionExpires(rule, parseVersions(t, "v:2")[0], successor))
+	assert.True(t, sw.oldVersionExpires(rule, parseVersions(t, "v:3")[0], successor))
 }
 
 // TestLatestVersionExpires checks which rules delete an object, or remove its delete marker.
