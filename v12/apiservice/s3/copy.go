@@ -221,7 +221,10 @@ func (s *Service) parseCopyMetadata(r, sourceRequest *request, source es.Metadat
 // describesBytes reports whether a header of a version is about its checksum or its parts. Such a
 // header is true of every copy.
 func describesBytes(name string) bool {
-	return strings.HasPrefix(name, checksumPrefix) || name == buckets.PartSizesHeader || name == buckets.PartChecksumsHeader
+	if name == buckets.PartSizesHeader || name == buckets.PartChecksumsHeader {
+		return true
+	}
+	return strings.HasPrefix(name, checksumPrefix)
 }
 
 // These headers say whether a copy gets the metadata and the tags of its source. By default it
