@@ -10,6 +10,7 @@ import (
 	"gostore/chapter10/apiservice/objectstream"
 	"gostore/chapter10/buffers"
 	"gostore/chapter10/rs"
+	"gostore/common/damage"
 	"gostore/common/hash"
 )
 
@@ -17,7 +18,7 @@ import (
 type Client struct {
 	dataClient *objectstream.Client
 	coder      *rs.Coder
-	damageLog  *damageLog
+	damageLog  *damage.Log
 
 	stripePool sync.Pool     // unused *rs.Stripe
 	filePool   *buffers.Pool // memory for the six shard files of a small blob
@@ -34,7 +35,7 @@ func NewClient(dataClient *objectstream.Client, log *slog.Logger) (*Client, erro
 	maxFileSize := int(rs.NewLayout(MaxSmall).MaxShardSize())
 	filePool := buffers.New(rs.Shards * maxFileSize)
 
-	return &Client{dataClient: dataClient, coder: coder, damageLog: newDamageLog(log), filePool: filePool}, nil
+	return &Client{dataClient: dataClient, coder: coder, damageLog: damage.NewLog(log), filePool: filePool}, nil
 }
 
 // newStripe returns a stripe for a blob. It reuses a recycled one if possible.

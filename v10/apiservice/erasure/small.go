@@ -165,7 +165,7 @@ func (c *Client) ReadSmall(ctx context.Context, blob rs.Blob, locations placemen
 	// Log the damage here, because a Reader for a range may skip the damaged part.
 	var damage *shardError
 	if errors.As(err, &damage) {
-		c.damageLog.report(ctx, shardName(blob, damage.shard), chosen[damage.shard], err)
+		c.damageLog.Report(ctx, shardName(blob, damage.shard), chosen[damage.shard], err)
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"gostore/chapter12/apiservice/objectstream"
 	"gostore/chapter12/buffers"
 	"gostore/chapter12/rs"
+	"gostore/common/damage"
 	"gostore/common/hash"
 )
 
@@ -17,7 +18,7 @@ import (
 type Client struct {
 	dataClient *objectstream.Client
 	coder      *rs.Coder
-	damageLog  *damageLog
+	damageLog  *damage.Log
 
 	stripePool sync.Pool     // unused *rs.Stripe
 	filePool   *buffers.Pool // memory for the six shard files of a small blob
@@ -36,7 +37,7 @@ func NewClient(dataClient *objectstream.Client, log *slog.Logger) (*Client, erro
 	client := &Client{
 		dataClient:    dataClient,
 		coder:         coder,
-		damageLog:     newDamageLog(log),
+		damageLog:     damage.NewLog(log),
 		filePool:      buffers.New(shardFilesSize(MaxSmall)),
 		largeFilePool: buffers.New(shardFilesSize(MaxWhole)),
 	}

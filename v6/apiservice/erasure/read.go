@@ -381,7 +381,7 @@ func (r *Reader) handleFailure(src *source, err error) {
 // markDamaged notes that the blob needs repair, and logs which shard is damaged and why.
 func (r *Reader) markDamaged(src *source, cause error) {
 	r.damaged.Store(true)
-	r.client.damageLog.report(r.ctx, shardName(r.blob, src.shard), r.locations[src.shard], cause)
+	r.client.damageLog.Report(r.ctx, shardName(r.blob, src.shard), r.locations[src.shard], cause)
 }
 
 // closeDownload ends the request for the shard, if one is open.

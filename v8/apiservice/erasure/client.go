@@ -8,6 +8,7 @@ import (
 
 	"gostore/chapter8/apiservice/objectstream"
 	"gostore/chapter8/rs"
+	"gostore/common/damage"
 	"gostore/common/hash"
 )
 
@@ -15,7 +16,7 @@ import (
 type Client struct {
 	dataClient *objectstream.Client
 	coder      *rs.Coder
-	damageLog  *damageLog
+	damageLog  *damage.Log
 }
 
 // NewClient returns a client that reaches the data services through dataClient. It logs the damaged
@@ -26,7 +27,7 @@ func NewClient(dataClient *objectstream.Client, log *slog.Logger) (*Client, erro
 		return nil, err
 	}
 
-	return &Client{dataClient: dataClient, coder: coder, damageLog: newDamageLog(log)}, nil
+	return &Client{dataClient: dataClient, coder: coder, damageLog: damage.NewLog(log)}, nil
 }
 
 // shardName returns the name of a shard on a data service.

@@ -21,6 +21,7 @@ import (
 	"gostore/chapter9/apiservice/objectstream"
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/rs"
+	"gostore/common/damage"
 	"gostore/common/hash"
 	"gostore/tools/ci"
 )
@@ -363,7 +364,7 @@ func TestOtherEncodingIsGivenUp(t *testing.T) {
 
 	var logged bytes.Buffer
 	client := newTestClient(t)
-	client.damageLog.log = slog.New(slog.NewTextHandler(&logged, nil))
+	client.damageLog = damage.NewLog(slog.New(slog.NewTextHandler(&logged, nil)))
 	reader := client.Open(t.Context(), b, serveFiles(t, &files))
 	defer reader.Close()
 

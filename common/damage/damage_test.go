@@ -1,4 +1,4 @@
-package erasure
+package damage
 
 import (
 	"context"
@@ -15,14 +15,14 @@ import (
 	"gostore/common/requestid"
 )
 
-// TestDamageLog checks that damage neither floods the log nor stays out of it.
-func TestDamageLog(t *testing.T) {
+// TestLog checks that damage neither floods the log nor stays out of it.
+func TestLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var output strings.Builder
-		log := newDamageLog(slog.New(slog.NewTextHandler(&output, nil)))
+		log := NewLog(slog.New(slog.NewTextHandler(&output, nil)))
 		logs := func(ctx context.Context, name, address string) bool {
 			output.Reset()
-			log.report(ctx, name, address, io.ErrUnexpectedEOF)
+			log.Report(ctx, name, address, io.ErrUnexpectedEOF)
 			return output.Len() > 0
 		}
 
@@ -41,7 +41,7 @@ func TestDamageLog(t *testing.T) {
 		require.True(t, logs(ctx, "a.0", "host1"), "a shard is never logged again")
 
 		for i := range maxLogged {
-			log.report(ctx, strconv.Itoa(i), "host1", io.ErrUnexpectedEOF)
+			log.Report(ctx, strconv.Itoa(i), "host1", io.ErrUnexpectedEOF)
 		}
 		require.LessOrEqual(t, len(log.loggedAt), maxLogged, "memory is not bounded")
 	})
