@@ -1,7 +1,7 @@
 // Package objects serves shards over HTTP. Each shard is a file, named by the hash of the object
 // and the number of the shard.
 //
-//	GET /objects/NAME?from=FIRST&to=END   returns the bytes [FIRST, END); NAME is HASH.N
+//	GET /objects/NAME?from=FIRST   returns the bytes from FIRST on; NAME is HASH.N
 package objects
 
 import (

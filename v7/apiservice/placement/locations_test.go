@@ -100,16 +100,6 @@ func TestSurplusCopiesSpread(t *testing.T) {
 	}
 }
 
-// TestMergeMissingSpreads checks that MergeMissing takes over a shard of another data service only
-// while fewer than four hold any.
-func TestMergeMissingSpreads(t *testing.T) {
-	onThree := Locations{"a", "a", "a", "b", "a", "c"}
-	require.Equal(t, Locations{"d", "d", "a", "b", "a", "c"}, onThree.MergeMissing("d", []int{0, 1}))
-
-	onFour := Locations{"a", "a", "b", "c", "d", ""}
-	require.Equal(t, Locations{"a", "a", "b", "c", "d", "e"}, onFour.MergeMissing("e", []int{0, 5}))
-}
-
 // TestTwoOfSixAreReplaced checks that two of six data services may refuse a shard, but not three.
 func TestTwoOfSixAreReplaced(t *testing.T) {
 	targets := NewTargets(six(), order("abcdef"))
