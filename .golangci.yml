@@ -29,10 +29,19 @@ linters:
       rules:
         # Each in one package, so that what takes its place one day is in one package too.
         amqp:
-          files: [$all, "!${base-path}/common/rabbitmq/*.go"]
+          files: [$all, "!${base-path}/common/rabbitmq/*.go", "!${base-path}/tools/stack/**"]
           deny:
             - pkg: github.com/streadway/amqp
-              desc: only common/rabbitmq imports it
+              desc: of the store's code, only common/rabbitmq imports it
+        amqp091:
+          files:
+            - $all
+            - "!${base-path}/tests/rabbitmq/*_test.go"
+            - "!${base-path}/tools/stack/conformance/*_test.go"
+            - "!${base-path}/tools/stack/docker/*_test.go"
+          deny:
+            - pkg: github.com/rabbitmq/amqp091-go
+              desc: a chapter's module must have one AMQP client, and go.sum lists even what the tests of its imports use
         elastic:
           files: [$all, "!${base-path}/v[0-9]*/es/*.go"]
           deny:

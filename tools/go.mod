@@ -63,7 +63,7 @@ require (
 	github.com/prometheus/common v0.75.0
 	github.com/shirou/gopsutil/v4 v4.26.11 // indirect
 	github.com/sirupsen/logrus v1.10.2 // indirect
-	github.com/streadway/amqp v1.1.0 // indirect
+	github.com/streadway/amqp v1.1.0
 	github.com/tklauser/go-sysconf v0.4.0 // indirect
 	github.com/tklauser/numcpus v0.12.0 // indirect
 	github.com/valyala/fastrand v1.1.0 // indirect

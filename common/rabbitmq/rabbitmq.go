@@ -2,9 +2,9 @@
 // exchange, and requests that every subscriber may answer. Begin with amqp.go, which has the calls
 // to the broker. request.go matches replies with their requests.
 //
-// It is the only package that imports github.com/streadway/amqp, which is no longer developed. Its
-// successor, github.com/rabbitmq/amqp091-go, has the same API, so a move would change only the
-// imports of this package.
+// No other package of the store imports github.com/streadway/amqp, which is no longer developed.
+// Its successor, github.com/rabbitmq/amqp091-go, has the same API, so a move would change only
+// the imports.
 //
 // The tests need a broker and are in tests/rabbitmq.
 package rabbitmq

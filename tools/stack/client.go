@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/streadway/amqp"
 
 	"gostore/common/service"
 )
@@ -38,6 +38,9 @@ func DeleteIndices(url, name string) error { return Client{}.DeleteIndices(url, 
 // EmbeddedFlavor is the build_flavor of the embedded Elasticsearch. That server reports the version number of the
 // real one, because clients check it.
 const EmbeddedFlavor = "go-store embedded"
+
+// HasStandIn reports whether a result of AskVersions names an embedded server.
+func HasStandIn(versions string) bool { return strings.Contains(versions, EmbeddedFlavor) }
 
 // AskVersions returns the versions of running servers, in the format of Servers.Versions. It returns an error if one
 // does not respond, and skips a server with an empty URL.

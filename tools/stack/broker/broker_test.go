@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/streadway/amqp"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
