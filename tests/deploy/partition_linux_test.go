@@ -20,6 +20,7 @@ import (
 	"gostore/tools/chapterdiff/step"
 	"gostore/tools/ci"
 	"gostore/tools/cluster"
+	"gostore/tools/stack"
 	"gostore/tools/stack/broker"
 	"gostore/tools/stack/elastic"
 )
@@ -36,7 +37,7 @@ const noBroker = "the message broker cannot be reached"
 // TestPartitions runs each service on its own machine, and unplugs one after the other while clients write.
 func TestPartitions(t *testing.T) {
 	ci.Only(t)
-	if os.Getenv("STACK") == "docker" {
+	if stack.Forced() == stack.Docker {
 		t.Skip("it brings the embedded servers, which know no Docker network")
 	}
 	s := newMachines(t)

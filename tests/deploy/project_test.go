@@ -15,6 +15,7 @@ import (
 
 	"gostore/tools/ci"
 	"gostore/tools/cluster"
+	"gostore/tools/stack"
 )
 
 // project is deploy/compose.yaml with a name, ports and settings of its own. So it does not touch a
@@ -84,7 +85,7 @@ func newDisk(t *testing.T) string {
 }
 
 func requireCompose(t *testing.T) {
-	if os.Getenv("STACK") != "docker" {
+	if stack.Forced() != stack.Docker {
 		t.Skip("it runs the real servers in containers: only with STACK=docker")
 	}
 	if os.Getenv("ES_IMAGE") != "" && os.Getenv("OPENSEARCH_IMAGE") == "" {

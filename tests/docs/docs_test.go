@@ -306,7 +306,7 @@ func allTests(t *testing.T) map[string]bool {
 // skipOnDocker skips a test that starts the embedded servers, as readers do, if STACK asks for real ones.
 func skipOnDocker(t *testing.T) {
 	t.Helper()
-	if os.Getenv("STACK") == string(stack.Docker) {
+	if stack.Forced() == stack.Docker {
 		t.Skip("readers use the embedded servers; STACK asks for others")
 	}
 }

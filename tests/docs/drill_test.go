@@ -83,7 +83,7 @@ func TestDrill(t *testing.T) {
 
 // newDrill returns a drill and its servers.
 func newDrill(t *testing.T) (*drill, stack.Servers) {
-	if way := stack.Way(os.Getenv("STACK")); way != stack.Docker && way != stack.Given {
+	if way := stack.Forced(); way != stack.Docker && way != stack.Given {
 		t.Skip("the drill is for the real servers: only with STACK=docker or given")
 	}
 	watch(t, "v12", "common")

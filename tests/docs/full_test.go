@@ -37,7 +37,7 @@ const fullTimeout = 3 * time.Minute
 // TestFullDisk keeps the shards and the real Elasticsearch on one small file system, which rclone fills. With a
 // reserve, the store must recover by itself after a deletion. Without one, the manual must end the flood stage.
 func TestFullDisk(t *testing.T) {
-	if stack.Way(os.Getenv("STACK")) != stack.Docker {
+	if stack.Forced() != stack.Docker {
 		t.Skip("it needs an Elasticsearch of its own, with watermarks: only with STACK=docker")
 	}
 	watch(t, "v12", "common")

@@ -205,7 +205,7 @@ type store struct {
 
 // onRealServers runs a test on a store of each chapter.
 func onRealServers(t *testing.T, chapters []string, test func(t *testing.T, s *store)) {
-	if way := stack.Way(os.Getenv("STACK")); way != stack.Docker && way != stack.Given {
+	if way := stack.Forced(); way != stack.Docker && way != stack.Given {
 		t.Skip("the embedded Elasticsearch has no splits and no snapshots: only with STACK=docker or given")
 	}
 	servers, err := stack.Acquire(t.Context(), stack.Request{Ways: stack.ForTests(), Log: func(l string) { t.Log(l) }})

@@ -11,6 +11,7 @@ import (
 
 	"gostore/tools/ci"
 	"gostore/tools/locale"
+	"gostore/tools/stack"
 )
 
 // report collects the results of a chapter's tests. It is safe for concurrent use.
@@ -20,6 +21,7 @@ type report struct {
 	mu      sync.Mutex
 	results map[string]testResult // by the name of the test
 	reasons map[string]string     // why a test was skipped, by its name; some are missing
+	servers []string              // the versions of each pair that tests have used
 }
 
 type testResult int
@@ -128,6 +130,7 @@ func (r *report) summary(leftOut int, hasFailed bool) string {
 	}
 	text += r.row(promise{"The promises of earlier chapters still hold.", "前面各章的承诺仍然成立。", earlier})
 	text += r.row(promise{"The rest of the suite passes.", "其余测试全部通过。", others})
+	text += r.describeServers()
 
 	if hasFailed && len(r.with(failed, finished)) == 0 {
 		text += locale.Say("A check before or after the tests has failed: see above.\n",
@@ -138,6 +141,32 @@ func (r *report) summary(leftOut int, hasFailed bool) string {
 			leftOut, howToRunAll())
 	}
 	return text
+}
+
+// addServers records that tests run on servers with these versions.
+func (r *report) addServers(versions string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if !slices.Contains(r.servers, versions) {
+		r.servers = append(r.servers, versions)
+	}
+}
+
+// describeServers returns a sentence about the servers, or "" if no test has used any. It calls
+// them real only if all were. The caller holds r.mu.
+func (r *report) describeServers() string {
+	if len(r.servers) == 0 {
+		return ""
+	}
+
+	all := strings.Join(r.servers, "; ")
+	if !stack.HasStandIn(all) {
+		return locale.Say("The tests ran on real servers: %s.\n", "测试用的是真正的服务器：%s。\n", all)
+	}
+	return locale.Say(
+		"The tests ran on built-in stand-ins: for the real servers, start Docker and set STACK=docker.\n",
+		"测试用的是内置替代品：要用真正的服务器，请启动 Docker，并设置 STACK=docker。\n")
 }
 
 // row returns a promise with its result, and how many of its tests have passed. It is "ok" only if

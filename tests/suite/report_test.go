@@ -39,9 +39,28 @@ func TestSummary(t *testing.T) {
 	require.Contains(t, newReport(5).summary(0, true), "see above", "a store that does not start fails no test")
 }
 
+const standIns = "go-store embedded broker 1.0, go-store embedded Elasticsearch 7.17.28"
+
+// TestSummaryNamesServers checks that the servers are called real only if no test has used a stand-in.
+func TestSummaryNamesServers(t *testing.T) {
+	t.Setenv(locale.Variable, "en")
+	r := newReport(5)
+	require.NotContains(t, r.summary(0, false), "The tests ran", "no test has used servers")
+
+	r.addServers("RabbitMQ 3.10.8, Elasticsearch 7.17.28")
+	r.addServers("RabbitMQ 3.10.8, Elasticsearch 7.17.28")
+	require.Contains(t, r.summary(9, false),
+		"wrong bytes.\nThe tests ran on real servers: RabbitMQ 3.10.8, Elasticsearch 7.17.28.\n9 tests")
+
+	r.addServers(standIns)
+	require.Regexp(t, `\nThe tests ran on built-in stand-ins: .*STACK=docker`, r.summary(0, false))
+	require.NotContains(t, r.summary(0, false), "ran on real")
+}
+
 // TestGuideShowsPromises checks the output that the guide quotes.
 func TestGuideShowsPromises(t *testing.T) {
 	r := newReport(5)
+	r.addServers(standIns)
 	for _, p := range promises()[5] {
 		for _, test := range p.tests {
 			r.results[test] = passed

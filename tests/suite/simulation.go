@@ -68,6 +68,7 @@ func (b *build) newSimulation(t *testing.T) *Store {
 	servers, err := embedded.Start(t.Context(), embedded.Options{Dir: t.TempDir(), Network: network})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, servers.Close(context.Background())) })
+	b.report.addServers(servers.Versions())
 
 	s := &Store{
 		build:      b,

@@ -44,7 +44,7 @@ type build struct {
 // buildChapter builds the chapter in the working directory, unless -api names a running server.
 func buildChapter(t *testing.T, number int) *build {
 	want := serversRequest(t)
-	onReal := stack.Expected(t.Context(), want) != stack.Embedded
+	onReal := expectedWay(t, want) != stack.Embedded
 
 	maxStarting := 8
 	if onReal {
@@ -54,12 +54,12 @@ func buildChapter(t *testing.T, number int) *build {
 	}
 
 	b := &build{
-		chapter:       number,
-		onReal:        onReal,
-		report:        newReport(number),
-		acquireShared: sync.OnceValues(func() (stack.Servers, error) { return acquire(t, want) }),
-		starting:      make(chan struct{}, maxStarting),
+		chapter:  number,
+		onReal:   onReal,
+		report:   newReport(number),
+		starting: make(chan struct{}, maxStarting),
 	}
+	b.acquireShared = sync.OnceValues(func() (stack.Servers, error) { return b.acquire(t, want) })
 	if isExternal() {
 		return b
 	}
@@ -312,52 +312,6 @@ func takePorts(t testing.TB, n int) []string {
 	addresses, err := ports.Take(n)
 	require.NoError(t, err)
 	return addresses
-}
-
-// sharedServers returns servers that all concurrent test binaries share.
-func (b *build) sharedServers(t testing.TB) stack.Servers {
-	servers, err := b.acquireShared()
-	require.NoError(t, err)
-	return servers
-}
-
-// ownServers returns servers for this test binary only, until the end of the test.
-func ownServers(t testing.TB) stack.Servers {
-	want := serversRequest(t)
-	want.Exclusive = true
-	servers, err := acquire(t, want)
-	require.NoError(t, err)
-	return servers
-}
-
-// serversRequest returns the request for the servers that the chapter in the working directory
-// needs.
-func serversRequest(t testing.TB) stack.Request {
-	return stack.Request{
-		Ways:       stack.ForTests(),
-		BrokerOnly: cluster.BrokerOnly(workingDir(t)),
-		Log: func(line string) {
-			if testing.Verbose() { // otherwise every failure would begin with these lines
-				t.Log(line)
-			}
-		},
-	}
-}
-
-// acquire returns servers until the end of the test.
-func acquire(t testing.TB, want stack.Request) (stack.Servers, error) {
-	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
-	defer cancel()
-	servers, err := stack.Acquire(ctx, want)
-	if err != nil {
-		return nil, err
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
-		defer cancel()
-		assert.NoError(t, servers.Close(ctx))
-	})
-	return servers, nil
 }
 
 // newHTTP returns a client that keeps up to 1,000 idle connections to each server until the end of

@@ -105,7 +105,7 @@ func RunWith(t *testing.T, number int, mains cluster.Mains, more ...[]Test) {
 	alone, others := split(withProcesses, needing(Alone))
 	b.runAllButAlone(t, others)
 	if len(alone) > 0 {
-		t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, alone, ownServers) })
+		t.Run("alone", func(t *testing.T) { b.runOnStores(t, 1, alone, b.ownServers) })
 	}
 
 	// The count also measures the machine, and includes the repairs that never came.
@@ -126,7 +126,7 @@ func (b *build) runAllButAlone(t *testing.T, list []Test) {
 		b.runOnStores(t, lanes, exclusiveTests, b.sharedServers)
 	}
 	withOwnServers := func() {
-		b.runOnStores(t, ownServersLanes, ownServersTests, ownServers)
+		b.runOnStores(t, ownServersLanes, ownServersTests, b.ownServers)
 	}
 
 	switch {
@@ -276,7 +276,7 @@ func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t
 
 	var empty, running *Store
 	for test := range tests {
-		parent.Run(test.Name, func(t *testing.T) {
+		ok := parent.Run(test.Name, func(t *testing.T) {
 			if empty == nil {
 				serversOwner.T = t
 				empty = b.withoutStore(serversOwner, servers)
@@ -301,6 +301,9 @@ func (b *build) runOneByOne(parent *testing.T, tests <-chan Test, servers func(t
 			running.showLogsIfFailed(t)
 			test.Run(t, running.withProcesses(t))
 		})
+		if !ok && empty == nil {
+			return // the servers do not start, so the other tests would fail in the same way
+		}
 	}
 }
 

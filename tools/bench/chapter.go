@@ -231,7 +231,7 @@ func closeServers(servers stack.Servers) error {
 // serverProcesses returns the processes of RabbitMQ and Elasticsearch that are visible on this
 // machine.
 func serverProcesses(urls stack.URLs) (found []process) {
-	if os.Getenv("STACK") == "docker" {
+	if stack.Forced() == stack.Docker {
 		return nil // Docker's ports belong to proxies, whose CPU time says nothing
 	}
 

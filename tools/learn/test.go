@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gostore/tools/stack"
 )
 
 // pollInterval is how often test -watch looks for changed files.
@@ -220,7 +222,7 @@ func (c *workCopy) testCommand(ctx context.Context, dir string, names []string, 
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = c.dir
 	cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0") // or each run ends with a pause of a second
-	if os.Getenv("STACK") == "" {
+	if stack.Forced() == "" {
 		cmd.Env = append(cmd.Env, "STACK=embedded") // starts much faster than containers
 	}
 	return cmd

@@ -36,7 +36,7 @@ func Acquire(ctx context.Context, want Request) (Servers, error) {
 			want.Log(fmt.Sprintf("stack: %s: %s", way, servers.Versions()))
 			return servers, nil
 		}
-		reasons = append(reasons, fmt.Errorf("stack: %s: unavailable: %w", way, err))
+		reasons = append(reasons, unavailable(way, err))
 		if len(ways) > 1 {
 			want.Log(reasons[len(reasons)-1].Error())
 		}
@@ -44,15 +44,30 @@ func Acquire(ctx context.Context, want Request) (Servers, error) {
 	return nil, errors.Join(reasons...)
 }
 
-// Expected returns the way that Acquire will try first, or "" if none is available.
-func Expected(ctx context.Context, want Request) Way {
-	ways, _ := chosen(want.Ways) // Acquire reports the error
-	for _, way := range ways {
-		if checkAvailable(ctx, way, want) == nil {
-			return way
-		}
+// Expected returns the way that Acquire will try first. It starts nothing.
+func Expected(ctx context.Context, want Request) (Way, error) {
+	ways, err := chosen(want.Ways)
+	if err != nil {
+		return "", err
 	}
-	return ""
+
+	var reasons []error
+	for _, way := range ways {
+		err := checkAvailable(ctx, way, want)
+		if err == nil {
+			return way, nil
+		}
+		reasons = append(reasons, unavailable(way, err))
+	}
+	return "", errors.Join(reasons...)
+}
+
+// unavailable adds the way to an error, and the way out if STACK insists on real servers.
+func unavailable(way Way, cause error) error {
+	if way == Forced() && way != Embedded {
+		return fmt.Errorf("stack: %s: unavailable: %w; unset STACK to allow the stand-ins", way, cause)
+	}
+	return fmt.Errorf("stack: %s: unavailable: %w", way, cause)
 }
 
 func acquire(ctx context.Context, way Way, want Request) (Servers, error) {

@@ -31,7 +31,7 @@ func ForStartup() []Way {
 
 // chosen returns preferred, or the way that STACK forces.
 func chosen(preferred []Way) ([]Way, error) {
-	switch forced := Way(os.Getenv("STACK")); forced {
+	switch forced := Forced(); forced {
 	case "":
 		return preferred, nil
 	case Given, Docker, Embedded:

@@ -1,18 +1,15 @@
 package es_test
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -21,39 +18,10 @@ import (
 	"gostore/common/metrics"
 	"gostore/tools/ci"
 	"gostore/tools/stack"
+	"gostore/tools/stack/stacktest"
 )
 
-// urlVariable is the environment variable in which TestMain passes the URL of Elasticsearch to the
-// tests.
-const urlVariable = "TEST_ES_SERVER"
-
-func TestMain(m *testing.M) {
-	if err := runWithServers(m); err != nil {
-		fmt.Println(err)
-		os.Exit(1)
-	}
-}
-
-// runWithServers runs all tests with the same servers, which take longer to start than most tests.
-func runWithServers(m *testing.M) error {
-	request := stack.Request{
-		Ways: stack.ForTests(),
-		Log:  func(line string) { fmt.Println(line) },
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	servers, err := stack.Acquire(ctx, request)
-	cancel()
-	if err != nil {
-		return err
-	}
-
-	if err := os.Setenv(urlVariable, servers.URLs().Elasticsearch); err != nil {
-		return err
-	}
-
-	m.Run() // the testing package exits with its result when TestMain returns
-	return servers.Close(context.Background())
-}
+func TestMain(m *testing.M) { stacktest.Main(m) }
 
 // server is an Elasticsearch server with an index for one test.
 type server struct {
@@ -66,7 +34,7 @@ func newServer(t *testing.T) *server {
 	t.Parallel()
 
 	s := &server{
-		url:   os.Getenv(urlVariable),
+		url:   stacktest.ElasticsearchURL(),
 		index: "test-" + strings.ToLower(rand.Text()[:10]),
 	}
 	t.Cleanup(func() { require.NoError(t, stack.DeleteIndices(s.url, s.index)) })

@@ -197,7 +197,7 @@ func refreshComesByItself(t *testing.T, e *elasticsearch) {
 // realServers returns the real servers, given or in Docker. It skips the test if there are none, unless STACK asks for
 // them.
 func realServers(t *testing.T, brokerOnly bool) stack.URLs {
-	forced := stack.Way(os.Getenv("STACK"))
+	forced := stack.Forced()
 	if forced == stack.Embedded {
 		t.Skip("the embedded ones have tests of their own")
 	}

@@ -138,7 +138,7 @@ func start(t *testing.T, opts docker.Options) stack.Servers {
 
 func requireDaemon(t *testing.T) {
 	t.Helper()
-	if os.Getenv("STACK") == string(stack.Embedded) {
+	if stack.Forced() == stack.Embedded {
 		t.Skip("STACK asks for the embedded servers, and for no container")
 	}
 	daemon, err := testcontainers.NewDockerClientWithOpts(t.Context())
@@ -154,7 +154,7 @@ func requireDaemon(t *testing.T) {
 // skip skips a test that needs Docker, or fails it if STACK asks for Docker.
 func skip(t *testing.T, reason error) {
 	t.Helper()
-	if os.Getenv("STACK") == string(stack.Docker) {
+	if stack.Forced() == stack.Docker {
 		t.Fatal(reason)
 	}
 	t.Skip(reason)
