@@ -1,6 +1,6 @@
 module gostore/chapter3
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/olivere/elastic/v7 v7.0.32

@@ -1,9 +1,8 @@
 module gostore/chapter4
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/google/uuid v1.6.0
 	github.com/olivere/elastic/v7 v7.0.32
 	github.com/stretchr/testify v1.12.1
 	gostore/common v0.0.0

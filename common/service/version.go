@@ -10,8 +10,8 @@ import (
 // version is the release, like "1.0.0". Only the linker sets it: see deploy/package/release.sh.
 var version string
 
-// Version says which build is running. For a release that is like "1.0.0 go1.26.0", and otherwise
-// like "chapter12 aeee7f12c0de+dirty go1.26.0". The revision is "devel" unless the program was
+// Version says which build is running. For a release that is like "1.0.0 go1.27.0", and otherwise
+// like "chapter12 aeee7f12c0de+dirty go1.27.0". The revision is "devel" unless the program was
 // built in a Git repository.
 func Version() string {
 	info, ok := debug.ReadBuildInfo()

@@ -9,15 +9,15 @@ import (
 
 // TestDescribe checks that a changed tree, or a build without Git, is not taken for a commit.
 func TestDescribe(t *testing.T) {
-	info := &debug.BuildInfo{GoVersion: "go1.26.0", Main: debug.Module{Path: "gostore/store"}}
-	require.Equal(t, "store devel go1.26.0", describe(info))
+	info := &debug.BuildInfo{GoVersion: "go1.27.0", Main: debug.Module{Path: "gostore/store"}}
+	require.Equal(t, "store devel go1.27.0", describe(info))
 
 	info.Settings = []debug.BuildSetting{
 		{Key: "vcs.revision", Value: "0123456789abcdef"},
 		{Key: "vcs.modified", Value: "false"},
 	}
-	require.Equal(t, "store 0123456789ab go1.26.0", describe(info))
+	require.Equal(t, "store 0123456789ab go1.27.0", describe(info))
 
 	info.Settings[1].Value = "true"
-	require.Equal(t, "store 0123456789ab+dirty go1.26.0", describe(info))
+	require.Equal(t, "store 0123456789ab+dirty go1.27.0", describe(info))
 }

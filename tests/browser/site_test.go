@@ -40,7 +40,7 @@ func TestSite(t *testing.T) {
 		require.NoError(t, err, "%s", out)
 	}
 	ci.Install(t, "npm", "install", "--silent", "--no-fund", "--no-audit", "--prefer-offline", "--prefix", dir,
-		"axe-core@4.14.1")
+		"axe-core@4.14.2")
 	axe, err := os.ReadFile(filepath.Join(dir, "node_modules/axe-core/axe.min.js"))
 	require.NoError(t, err)
 

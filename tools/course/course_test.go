@@ -102,7 +102,7 @@ func twoChapters(t *testing.T, more map[string]string) string {
 	t.Helper()
 	readme := "# go-store\n\n| [1](docs/lessons/01-objects.md) | files |\n| [2](docs/lessons/02-scaling.md) | parity |\n"
 	files := map[string]string{
-		"go.work":   "go 1.26.0\nuse (\n./v1\n./v2\n./common\n)\n",
+		"go.work":   "go 1.27.0\nuse (\n./v1\n./v2\n./common\n)\n",
 		"v1/go.mod": "module gostore/chapter1\n", "v1/store/store.go": storeBefore,
 		"v2/go.mod": "module gostore/chapter2\n", "v2/store/store.go": storeAfter,
 		"v2/rs/coder.go": coder, "v2/rs/coder_test.go": libraries,

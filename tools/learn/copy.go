@@ -164,7 +164,7 @@ func changesForCopy(chapter, common, root string) *strings.Replacer {
 }
 
 // workspace is the go.work of a copy. Its argument is the path from the copy to go-store.
-const workspace = `go 1.26.0
+const workspace = `go 1.27.0
 
 use (
 	.

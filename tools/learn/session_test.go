@@ -184,14 +184,14 @@ func smallRepository(t *testing.T) string {
 	t.Setenv("LC_ALL", "C")
 	root := t.TempDir()
 	for name, content := range map[string]string{
-		"v1/go.mod":               "module gostore/chapter1\n\ngo 1.26.0\n",
+		"v1/go.mod":               "module gostore/chapter1\n\ngo 1.27.0\n",
 		"v1/script/startup.sh":    "cd \"$chapter/..\"\n",
 		"v1/numbers/numbers.go":   "package numbers\n\nfunc One() int { return 1 }\n\nfunc Two() int {\n\treturn One() + 1\n}\n",
 		"v1/numbers/some_test.go": testsOfNumbers,
-		"common/go.mod":           "module gostore/common\n\ngo 1.26.0\n",
+		"common/go.mod":           "module gostore/common\n\ngo 1.27.0\n",
 		"common/digits/digits.go": "package digits\n\n// Zero comes before one.\nconst Zero = 0\n\nconst Nine = 9\n",
-		"tools/go.mod":            "module gostore/tools\n\ngo 1.26.0\n",
-		"tests/go.mod":            "module gostore/tests\n\ngo 1.26.0\n",
+		"tools/go.mod":            "module gostore/tools\n\ngo 1.27.0\n",
+		"tests/go.mod":            "module gostore/tests\n\ngo 1.27.0\n",
 		"go.work.sum":             "",
 		"tools/learn/labs/v1.yaml": `
 title: {en: A chapter, zh: 一章}

@@ -22,12 +22,12 @@ func runScript(t *testing.T, env ...string) (string, error) {
 
 func TestOldGo(t *testing.T) {
 	dir := t.TempDir()
-	old := "#!/bin/sh\necho go version go1.19.8 linux/amd64\n"
+	old := "#!/bin/sh\necho go version go1.26.8 linux/amd64\n"
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go"), []byte(old), 0o755))
 
 	out, err := runScript(t, "PATH="+dir+":"+os.Getenv("PATH"))
 	require.Error(t, err)
-	require.Regexp(t, `Go 1\.26 or later.*https://go\.dev/dl/.*\n.*go1\.19\.8`, out)
+	require.Regexp(t, `Go 1\.27 or later.*https://go\.dev/dl/.*\n.*go1\.26\.8`, out)
 }
 
 func TestSettingsForOtherProjects(t *testing.T) {

@@ -13,9 +13,9 @@ say() { case "${GOSTORE_LANG:-${LC_ALL:-${LC_MESSAGES:-${LANG:-}}}}" in zh*) ech
 
 export GO111MODULE=on GOWORK=auto # whatever other projects need
 have=$(go version 2>&1 || true)   # from 1.21 on, Go fetches the version that go.work asks for
-if ! grep -qE 'go version .*go1\.(2[6-9]|[3-9][0-9])' <<<"$have"; then
-	say "error: go-store needs Go 1.26 or later. Get it at https://go.dev/dl/ and put it first in PATH." \
-		"错误：go-store 需要 Go 1.26 或更高版本。请从 https://go.dev/dl/ 下载，并把它放在 PATH 的最前面。" >&2
+if ! grep -qE 'go version .*go1\.(2[7-9]|[3-9][0-9])' <<<"$have"; then
+	say "error: go-store needs Go 1.27 or later. Get it at https://go.dev/dl/ and put it first in PATH." \
+		"错误：go-store 需要 Go 1.27 或更高版本。请从 https://go.dev/dl/ 下载，并把它放在 PATH 的最前面。" >&2
 	echo "$have" >&2
 	exit 1
 fi

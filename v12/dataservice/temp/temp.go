@@ -17,8 +17,7 @@ import (
 	"net/http"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gostore/chapter12/dataservice/store"
 	"gostore/common/files"
@@ -67,7 +66,7 @@ func (us *Uploads) begin(name string, size int64, claim store.Claim) (id string,
 		return "", err
 	}
 
-	id = uuid.NewString()
+	id = uuid.New().String()
 	us.release(id, &upload{name: name, size: size, claim: claim, file: file})
 	return id, nil
 }

@@ -17,8 +17,7 @@ import (
 	"net/http"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gostore/chapter8/dataservice/store"
 	"gostore/common/files"
@@ -61,7 +60,7 @@ func (us *Uploads) begin(name string, size int64) (id string, err error) {
 		return "", err
 	}
 
-	id = uuid.NewString()
+	id = uuid.New().String()
 	us.release(id, &upload{name: name, size: size, file: file})
 	return id, nil
 }

@@ -12,8 +12,7 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"gostore/chapter9/rs"
 	"gostore/common/hash"
@@ -52,7 +51,7 @@ type uses struct {
 
 func newUses(age time.Duration) *uses {
 	return &uses{
-		runID: uuid.NewString(),
+		runID: uuid.New().String(),
 		start: time.Now(),
 		age:   age,
 		seed:  maphash.MakeSeed(),
