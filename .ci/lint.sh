@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-version=v2.15.0 # a new version may find more: raise it in a separate commit
+version=v2.16.0 # a new version may find more: raise it in a separate commit
 dir=${XDG_CACHE_HOME:-$HOME/.cache}/gostore/golangci-lint-$version-$(go env GOVERSION)
 failed=()
 
