@@ -20,7 +20,7 @@ import (
 type uploader func(arguments ...string) *exec.Cmd
 
 func tuspy(t *testing.T) uploader {
-	programs := ci.Pip(t, "tuspy", "tuspy==1.1.0")
+	programs := ci.Pip(t, "tuspy", "tuspy==1.5.0")
 	return func(args ...string) *exec.Cmd {
 		return exec.Command(filepath.Join(programs, "python"), append([]string{"testdata/upload.py"}, args...)...)
 	}
