@@ -245,6 +245,7 @@ func requireStopsAfter(t *testing.T, want time.Duration, request string) {
 		require.Equal(t, want, c.elapsed().Round(time.Second))
 		c.requireClosed()
 		require.NoError(t, c.conn.Close())
+		synctest.Sleep(time.Second) // net/http lingers after a body that it has not read to its end
 	})
 }
 
@@ -302,12 +303,17 @@ func (n *network) Addr() net.Addr { return &net.TCPAddr{} }
 
 func (n *network) dial(t *testing.T) *client {
 	clientEnd, serverEnd := net.Pipe()
-	n.conns <- serverEnd
+	n.conns <- halfClosing{serverEnd}
 
 	// Without a deadline, a test would hang if the server never responds.
 	require.NoError(t, clientEnd.SetReadDeadline(time.Now().Add(time.Hour)))
 	return &client{t: t, conn: clientEnd, reader: bufio.NewReader(clientEnd), since: time.Now()}
 }
+
+// halfClosing is the server's end of a pipe. As with TCP, the client sees the end as soon as the server stops writing.
+type halfClosing struct{ net.Conn }
+
+func (c halfClosing) CloseWrite() error { return c.Close() }
 
 // client is the client's end of a connection.
 type client struct {
