@@ -40,7 +40,7 @@ func mixedLoad(t *testing.T, s *suite.Store) {
 	if suite.IsLong() {
 		duration = 30 * time.Second
 	}
-	s, gates := behindGates(t, s)
+	s, gates := s.BehindGates(t)
 	s.AwaitSix(t)
 	l := newLoad(s)
 	for _, name := range l.names {

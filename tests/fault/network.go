@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"gostore/tests/suite"
-	"gostore/tools/cluster"
 	"gostore/tools/gate"
 )
 
@@ -15,26 +14,11 @@ const (
 	mid   = 1 << 20 // bytes: in the middle of a shard
 )
 
-// behindGates runs a store whose API services reach each data service through a gate. The gates are in the order of
-// Cluster.Data.
-func behindGates(t *testing.T, s *suite.Store) (*suite.Store, []*gate.Gate) {
-	t.Helper()
-	var gates []*gate.Gate
-	gated := s.Another(t, func(cfg *cluster.Config) {
-		for _, address := range cfg.DataServices {
-			g := s.Gates.New(t, address)
-			gates = append(gates, g)
-			cfg.Advertise = append(cfg.Advertise, g.Address)
-		}
-	})
-	return gated, gates
-}
-
 // network disturbs the connections to two data services in several ways. Objects must stay readable. They must also
 // be writable if one connection fails, or two are slow. Heartbeats are not disturbed.
 func network(t *testing.T, s *suite.Store) {
-	s, gates := behindGates(t, s)
-	defer openAll(gates) // after a failure too, so that the store can stop
+	s, gates := s.BehindGates(t)
+	defer suite.OpenAll(gates) // after a failure too, so that the store can stop
 
 	for _, fault := range []struct {
 		name  string
@@ -64,19 +48,13 @@ func network(t *testing.T, s *suite.Store) {
 		disturb(fault.inPut)
 		s.Put(t, name, body)
 		s.RequireObject(t, name, body)
-		openAll(gates)
+		suite.OpenAll(gates)
 
 		t.Log(fault.name, "during a GET")
 		name, body = suite.NewName(), suite.NewBody(size)
 		s.PutSix(t, name, body)
 		disturb(2)
 		s.RequireObject(t, name, body)
-		openAll(gates)
-	}
-}
-
-func openAll(gates []*gate.Gate) {
-	for _, g := range gates {
-		g.Open()
+		suite.OpenAll(gates)
 	}
 }

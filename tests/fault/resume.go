@@ -39,7 +39,7 @@ func resumeTests() []suite.Test {
 // them, and connections must stay usable.
 func rangeNeedsItsStripes(t *testing.T, s *suite.Store) {
 	const objectSize, ranges = 40 << 20, 20
-	s, gates := behindGates(t, s)
+	s, gates := s.BehindGates(t)
 	name, body := suite.NewName(), s.NewBody(objectSize)
 	s.PutSix(t, name, body) // a missing sixth shard would be repaired, which reads the whole object
 	connectionsBefore, bytesBefore := traffic(gates)

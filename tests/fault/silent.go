@@ -16,7 +16,7 @@ import (
 // their heartbeats continue. They must be skipped, so that most PUTs and GETs do not wait for a
 // timeout of five seconds, and used again once they respond.
 func silentDataServices(t *testing.T, s *suite.Store) {
-	s, gates := behindGates(t, s)
+	s, gates := s.BehindGates(t)
 	s.AwaitSix(t)
 	stored := suite.NewBody(100_000)
 	normal := s.TimeRequests(t, stored)
@@ -26,7 +26,7 @@ func silentDataServices(t *testing.T, s *suite.Store) {
 	for what, took := range s.TimeRequests(t, stored) {
 		suite.RequireAsFast(t, what, took, normal[what])
 	}
-	openAll(gates)
+	suite.OpenAll(gates)
 	s.AwaitSix(t)
 }
 

@@ -26,8 +26,7 @@ func fileComesBack(t *testing.T, s *Store) {
 	moved := filepath.Join(s.OwnerOf(t, file).Root, NewName())
 	require.NoError(t, os.Rename(file, moved))
 	for range 2 { // the first GET makes the data service forget the file
-		got := s.Get(t, name)
-		require.NotEqual(t, http.StatusOK, got.Status, "a GET gets 200 although the object's file is missing")
+		s.requireNoHolder(t, name, "the GET of an object whose file is missing")
 	}
 
 	require.NoError(t, os.Rename(moved, file))
@@ -46,6 +45,9 @@ func storeRootGone(t *testing.T, s *Store) {
 		require.Contains(t, []int{http.StatusOK, http.StatusServiceUnavailable}, got.Status, "%s", got.Body)
 	}
 	Eventually(t, recoveryTimeout, func() error { return s.checkRootGone(t, p) })
+	if wholeObjects().has(s.chapter) {
+		s.awaitAllReplies(t)
+	}
 	for _, dir := range []string{"objects", "temp"} {
 		require.NoError(t, os.MkdirAll(filepath.Join(p.Root, dir), 0o755))
 	}

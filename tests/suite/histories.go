@@ -33,7 +33,7 @@ type Outcome struct {
 // same as if the requests had run one after the other.
 func linearizableVersions(t *testing.T, s *Store) {
 	// Five clients per name, also in the long form: with many more, the check takes too long.
-	clients, names, requests := 20, 4, 25 // per client
+	clients, names, requests := 20, 4, Size(6, 25) // per client
 	if IsLong() {
 		clients, names, requests = 200, 40, 500
 	}

@@ -92,6 +92,20 @@ func (s *Store) requireLost(t *testing.T, name string) {
 	}
 }
 
+// nameMustBeKeyword starts an API service on an index that Elasticsearch has created by itself. It must
+// refuse to start, because a search there would confuse names.
+func nameMustBeKeyword(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+	index := "guessed-" + strings.ToLower(rand.Text())
+	t.Cleanup(func() { s.DeleteIndices(t, index) })
+
+	url := s.Servers.URLs().Elasticsearch + "/" + index + "/_doc/x_1"
+	require.Equal(t, http.StatusCreated, s.putJSON(t, url, []byte(`{"name":"x","version":1}`)))
+
+	out := requireExit(t, 1, s.secondCommand(t, s.Cluster.API[0], "ES_INDEX="+index))
+	require.Contains(t, out, "not as keywords", "an API service does not say why it refuses the index")
+}
+
 // indicesAreDurable starts a store beside another program's index template, which turns off the sync of each write. If
 // an index of ours took that setting, a crash of Elasticsearch would lose acknowledged objects.
 func indicesAreDurable(t *testing.T, s *Store) {

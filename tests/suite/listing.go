@@ -26,6 +26,41 @@ import (
 // for a few pages of search results. The 4,000 additional versions in manyVersions take four times as much.
 const maxListing = 4 << 10
 
+// listPage is how many versions an API service reads from Elasticsearch at a time.
+const listPage = 250
+
+// longHistory lists an object whose versions fill more than two pages. Each must appear once, in order,
+// and also in the list of all objects.
+func longHistory(t *testing.T, s *Store) {
+	const count = 2*listPage + 1
+	s.NeedProcesses(t)
+
+	name := NewName()
+	s.addMarkers(t, name, count-1)
+	s.Put(t, name, NewBody(10))
+
+	list := s.versionsOf(t, name)
+	require.Equal(t, count, len(list), "a list of several pages has %d of %d versions", len(list), count)
+	for i, version := range list {
+		require.EqualValues(t, i+1, version.Version, "the versions are not listed as 1, 2, 3 and so on")
+	}
+
+	got := s.Send(t, http.MethodGet, s.API[0]+"/versions/", nil)
+	listed := strings.Count(string(got.Body), `{"name":"`+name+`",`)
+	require.Equal(t, count, listed, "the list of all objects has %d of %d versions of an object", listed, count)
+}
+
+// addMarkers writes the first n versions of a name directly to Elasticsearch, as delete markers.
+func (s *Store) addMarkers(t *testing.T, name string, n int) {
+	t.Helper()
+	var lines strings.Builder
+	for number := 1; number <= n; number++ {
+		fmt.Fprintf(&lines, `{"create":{"_id":"%s_%d"}}`+"\n", name, number)
+		fmt.Fprintf(&lines, `{"name":%q,"version":%d,"size":0,"hash":""}`+"\n", name, number)
+	}
+	require.NoError(t, s.Bulk(t.Context(), lines.String()))
+}
+
 // manyVersions lists 1,000 and 5,000 versions with much metadata, or a million in the long form. The API service must
 // stream the list, so the long one takes no more memory.
 func manyVersions(t *testing.T, s *Store) {

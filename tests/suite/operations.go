@@ -313,22 +313,29 @@ func requestIDInMessages(t *testing.T, s *Store) {
 // test. It returns when it listens.
 func (s *Store) subscribe(t *testing.T, exchange string, handle func(context.Context, rabbitmq.Message)) {
 	t.Helper()
-	env := s.Cluster.API[0].Env
-	server := settingOf(env, "RABBITMQ_SERVER")
-	prefix := settingOf(env, "RABBITMQ_PREFIX")
-	listener, err := rabbitmq.New(server, prefix, nil, metrics.New(), slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	listener.Network = s.Network
+	listener := s.newBrokerClient(t, settingOf(s.Cluster.API[0].Env, "RABBITMQ_PREFIX"))
 	listener.Subscribe(exchange, handle)
+	connect(t, listener)
+}
 
+// newBrokerClient returns a client of the store's broker, for the exchanges with this prefix.
+func (s *Store) newBrokerClient(t *testing.T, prefix string) *rabbitmq.Client {
+	t.Helper()
+	server := settingOf(s.Cluster.API[0].Env, "RABBITMQ_SERVER")
+	client, err := rabbitmq.New(server, prefix, nil, metrics.New(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	client.Network = s.Network
+	return client
+}
+
+// connect runs a client until the end of the test. It returns when the client is connected.
+func connect(t *testing.T, client *rabbitmq.Client) {
+	t.Helper()
 	var running sync.WaitGroup
-	running.Go(func() { listener.Run(t.Context()) })
+	running.Go(func() { client.Run(t.Context()) })
 	t.Cleanup(running.Wait) // the context ends before this runs
 
-	Eventually(t, countsTimeout, func() error {
-		_, err := listener.ListeningSince() // fails until the listener is connected
-		return err
-	})
+	Eventually(t, countsTimeout, client.Ready)
 }
 
 // settingOf returns the value of a setting, or "".

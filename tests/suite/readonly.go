@@ -55,7 +55,7 @@ func readOnlyDisk(t *testing.T, s *Store) {
 	got := s.writeTo(t, p, NewBody(10))
 	RequireError(t, http.StatusInsufficientStorage, got)
 	require.Equal(t, "the disk is read-only\n", string(got.Body))
-	if s.chapter >= 4 { // chapters 2 and 3 choose one data service and try no other
+	if spreading().has(s.chapter) { // the others take the new objects
 		for range 10 {
 			s.Put(t, NewName(), NewBody(5000))
 		}

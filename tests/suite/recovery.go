@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"gostore/common/rabbitmq"
 	"gostore/tools/cluster"
@@ -25,9 +27,32 @@ const recoveryTimeout = 5 * time.Second
 const heartbeatInterval = time.Second
 
 // dataServiceKilled kills (-9) a data service. Objects on the others must stay readable, new ones
-// must go to the others after recoveryTimeout, and its own must be readable again after its return.
+// must go to the others, and its own must be readable again after its return.
 func dataServiceKilled(t *testing.T, s *Store) {
 	s.checkDataServiceLoss(t, func(p *cluster.Process) { p.Kill() })
+}
+
+// putRightAfterKill kills all data services but one, and puts objects while they are still listed. Almost
+// every PUT chooses a dead one first, and must go on to the others.
+func putRightAfterKill(t *testing.T, s *Store) {
+	s.awaitPuts(t)
+	objects := map[string][]byte{}
+	for range maxSearches {
+		objects[NewName()] = NewBody(100)
+	}
+
+	for _, p := range s.Cluster.Data[1:] {
+		p.Kill()
+	}
+	var writing errgroup.Group
+	for name, body := range objects {
+		writing.Go(func() error { return s.TryPut(t.Context(), s.API[0], name, body) })
+	}
+	err := writing.Wait()
+
+	s.restartAll(t)
+	require.NoError(t, err, "a PUT right after a kill does not try the other data services")
+	require.NoError(t, s.GetAll(t, objects))
 }
 
 // dataServiceFrozen freezes a data service. Its port accepts connections, but nobody responds. The
@@ -73,8 +98,8 @@ func slowShard(t *testing.T, s *Store) {
 }
 
 // checkDataServiceLoss takes a data service down and brings it back. Objects on the others must
-// stay readable. After recoveryTimeout, new objects must go to the others. Once the service is
-// back, its own objects must be readable again.
+// stay readable, and PUTs must succeed on the others, even before it counts as dead. Once the
+// service is back, its own objects must be readable again.
 func (s *Store) checkDataServiceLoss(t *testing.T, takeDown func(p *cluster.Process)) {
 	objectsByAddress := s.putSpread(t, 2)
 	victim := s.Cluster.Data[0]
@@ -87,12 +112,14 @@ func (s *Store) checkDataServiceLoss(t *testing.T, takeDown func(p *cluster.Proc
 	}
 
 	takeDown(victim)
+	awaitPuts := s.putWhileListed(t, onVictim)
 	pause := time.Duration(Size(200, 20)) * time.Millisecond
 	start := time.Now()
 	for time.Since(start) < recoveryTimeout {
 		require.NoError(t, s.GetAll(t, onOthers))
 		time.Sleep(pause) // without it, other tests would starve
 	}
+	awaitPuts()
 
 	for range 30 {
 		name := NewName()
@@ -102,17 +129,62 @@ func (s *Store) checkDataServiceLoss(t *testing.T, takeDown func(p *cluster.Proc
 		require.NotEqual(t, victim.Address, holder, "a new object is located on a data service that is down")
 	}
 
-	wantStatus := http.StatusServiceUnavailable
-	if namedFiles().has(s.chapter) {
-		wantStatus = http.StatusNotFound // only the data service knew of the object
-	}
 	for name := range onVictim {
-		RequireError(t, wantStatus, s.Get(t, name), "the GET of an object whose data service should count as dead by now")
+		s.requireNoHolder(t, name, "the GET of an object whose data service should count as dead by now")
 	}
 
 	require.NoError(t, victim.Resume())
 	require.NoError(t, s.Cluster.AwaitHealthy(t.Context()))
 	Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, onVictim) })
+}
+
+// putWhileListed starts PUTs that wait for the reply of a dead data service, and may then choose it.
+// One overwrites an object of onVictim, and removes it from that map, because in chapter 2 the name
+// then has two bodies. The result waits for the PUTs, and checks their objects.
+func (s *Store) putWhileListed(t *testing.T, onVictim map[string][]byte) (await func()) {
+	overwritten := slices.Sorted(maps.Keys(onVictim))[0]
+	delete(onVictim, overwritten)
+
+	objects := map[string][]byte{overwritten: NewBody(100)}
+	for len(objects) < maxSearches {
+		objects[NewName()] = NewBody(100)
+	}
+
+	// The GETs of the test use the first API service, where they would queue behind these searches.
+	var writing errgroup.Group
+	t.Cleanup(func() { _ = writing.Wait() }) // if the test fails before await
+	for name, body := range objects {
+		writing.Go(func() error { return s.TryPut(t.Context(), s.API[1], name, body) })
+	}
+
+	return func() {
+		require.NoError(t, writing.Wait(), "a PUT fails although only one data service is down")
+		require.NoError(t, s.GetAll(t, objects))
+	}
+}
+
+// requireNoHolder checks the GET of a stored object that no listed data service has. It must get 503,
+// but in chapter 2 only the data service knew of the object.
+func (s *Store) requireNoHolder(t *testing.T, name, request string) {
+	t.Helper()
+	wantStatus := http.StatusServiceUnavailable
+	if namedFiles().has(s.chapter) {
+		wantStatus = http.StatusNotFound
+	}
+	RequireError(t, wantStatus, s.Get(t, name), request)
+}
+
+// awaitAllReplies waits until every listed data service replies to a search. One that cannot must stop
+// its heartbeats, and so leave the list.
+func (s *Store) awaitAllReplies(t *testing.T) {
+	t.Helper()
+	Eventually(t, 6*recoveryTimeout, func() error {
+		got := s.Send(t, http.MethodGet, s.locateURL(NewName(), NewBody(10)), nil)
+		if got.Status != http.StatusNotFound {
+			return fmt.Errorf("a data service that cannot reply stays listed: /locate gets %d instead of 404", got.Status)
+		}
+		return nil
+	})
 }
 
 // allDataServicesDown kills all data services. Requests must get 503 until they are back.

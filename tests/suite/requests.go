@@ -96,7 +96,7 @@ func halfClosedConnection(t *testing.T, s *Store) {
 	}
 }
 
-// bodyCutShortKeepsOld disconnects halfway through a PUT. The earlier object of that name must be
+// bodyCutShortKeepsOld ends the body of a PUT halfway. The earlier object of that name must be
 // unchanged.
 func bodyCutShortKeepsOld(t *testing.T, s *Store) {
 	name := NewName()
@@ -105,12 +105,28 @@ func bodyCutShortKeepsOld(t *testing.T, s *Store) {
 
 	newBody := NewBody(2 << 20)
 	put := s.BeginPut(t, s.API[0], name, newBody, len(newBody)/2)
-	require.NoError(t, put.conn.Close())
+	put.closeWrite(t)
+	_, _ = put.Answer(time.Minute) // waits until the server has ended the PUT; bodyCutShort checks the status
 
 	if s.Cluster != nil {
 		s.RequireFiles(t, 0, newBody[:prefixLen])
 	}
 	s.RequireObject(t, name, oldBody)
+}
+
+// objectTooLarge announces more bytes than any disk has. The PUT must get 507 before it sends any.
+func objectTooLarge(t *testing.T, s *Store) {
+	name := NewName()
+	RequireError(t, http.StatusInsufficientStorage, s.putTooLarge(t, name), "a PUT that fits on no disk")
+	RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET after a refused PUT")
+}
+
+// putTooLarge sends the header of a PUT that fits on no disk, and returns the response.
+func (s *Store) putTooLarge(t *testing.T, name string) Answer {
+	t.Helper()
+	header := fmt.Sprintf("PUT /objects/%s HTTP/1.1\r\nHost: store\r\nContent-Length: %d\r\nDigest: %s\r\n"+
+		"Expect: 100-continue\r\n\r\n", name, int64(1)<<60, digest(NewBody(10)))
+	return s.rawRequest(t, header)
 }
 
 // partialPut sends a part of an object. It must not replace the whole object (RFC 9110, section

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -130,6 +131,7 @@ func equalBodyGoesToHolder(t *testing.T, s *Store) {
 	require.NoError(t, err)
 	require.Equal(t, 1, len(files),
 		"8 PUTs of one body leave %d files: each must go to the data service that has the blob already", len(files))
+	require.Equal(t, hash.Of(body).Hex(), filepath.Base(files[0]), "a blob's file is not named by its hash")
 
 	require.NoError(t, os.WriteFile(files[0], NewBody(len(body)), 0o644))
 	s.Put(t, NewName(), body)

@@ -239,7 +239,8 @@ func (s *Store) allFiles(t *testing.T) (files []string) {
 }
 
 // wrongCertificates starts data services with bad certificates. They must print one line with the
-// reason, and exit with 1. One with a good certificate must refuse a client that has none.
+// reason, and exit with 1. One with a good certificate must refuse a client that has none,
+// or one of another CA.
 func wrongCertificates(t *testing.T, s *Store) {
 	s = s.Quiet(t)
 
@@ -277,7 +278,13 @@ func wrongCertificates(t *testing.T, s *Store) {
 	require.Equal(t, s.TLS == nil, hasWarned, "a data service must warn if it runs without TLS, and only then")
 
 	secure := s.Another(t, func(cfg *cluster.Config) { cfg.TLS = good })
-	stranger := secure.as(t, &tls.Config{RootCAs: secure.TLS.RootCAs})
-	_, err = stranger.Do(t.Context(), http.MethodGet, secure.Cluster.Data[0].URL()+"/healthz", nil)
-	require.Error(t, err, "a data service with TLS answers a client that has no certificate")
+	impostor := newCA(t, "ca") // a client sends only a certificate whose CA has the name that the server asks for
+	for what, certificates := range map[string][]tls.Certificate{
+		"no certificate":              nil,
+		"a certificate of another CA": configOf(t, issue(t, impostor, "service", asIs)).Certificates,
+	} {
+		stranger := secure.as(t, &tls.Config{RootCAs: secure.TLS.RootCAs, Certificates: certificates})
+		_, err = stranger.Do(t.Context(), http.MethodGet, secure.Cluster.Data[0].URL()+"/healthz", nil)
+		require.Error(t, err, "a data service with TLS answers a client that has %s", what)
+	}
 }
