@@ -60,14 +60,26 @@ func promises() map[int][]promise {
 		},
 		2: {
 			{
-				en:    "Any API service finds an object by asking the data services.",
-				zh:    "任何一个接口服务都能通过询问数据服务找到对象。",
-				tests: []string{"Locate", "LocateUnknown", "EitherAPIService", "FileComesBack"},
+				en: "Any API service finds an object by asking the data services.",
+				zh: "任何一个接口服务都能通过询问数据服务找到对象。",
+				tests: []string{
+					"Locate", "LocateUnknown", "EitherAPIService", "FileComesBack", "Head", "FirstYesIsEnough",
+					"HolderIsLate", "SearchesAreLimited", "StopDuringSearch",
+				},
 			},
 			{
-				en:    "An API service passes a body on to a data service, which stores it as a file.",
-				zh:    "接口服务把请求体转发给数据服务，由它存成文件。",
-				tests: []string{"FileOnDisk", "PutOfUnknownLength", "FailedCommit"},
+				en: "A GET returns 404 only if every live data service has said no.",
+				zh: "只有每个存活的数据服务都说没有，GET 才返回 404。",
+				tests: []string{
+					"UnknownObject", "SilenceIsNotNo", "NewAPIServiceWaits", "ListSettles", "NoDataServiceIsAlive",
+				},
+			},
+			{
+				en: "An API service passes a body on to a data service, which stores it as a file.",
+				zh: "接口服务把请求体转发给数据服务，由它存成文件。",
+				tests: []string{
+					"FileOnDisk", "PutOfUnknownLength", "FailedCommit", "ConfirmationIsLate", "APIServiceKilledInMidPut",
+				},
 			},
 			{
 				en:    "An overwrite goes to the data service that has the object, if that one replies.",
@@ -75,22 +87,28 @@ func promises() map[int][]promise {
 				tests: []string{"OverwriteGoesToHolder"},
 			},
 			{
-				en:    "Services find each other through the broker, even after it restarts.",
-				zh:    "服务通过消息代理互相发现，消息代理重启后也一样。",
-				tests: []string{"AllDataServicesAreUsed", "BrokerRestart"},
-			},
-			{
-				en: "A dead data service is noticed, and affects only its own objects.",
-				zh: "数据服务宕机会被发现，而且只影响它自己的对象。",
+				en: "Services find each other through the broker, even after it restarts.",
+				zh: "服务通过消息代理互相发现，消息代理重启后也一样。",
 				tests: []string{
-					"DataServiceKilled",
-					// Also TestSilentHolder.
+					"AllDataServicesAreUsed", "BrokerRestart", "OwnOutageKillsNobody", "BadMessagesAreIgnored", "ListIsLimited",
 				},
 			},
 			{
-				en:    "A bad request gets a clear error, and changes nothing.",
-				zh:    "错误的请求会得到明确的报错，而且不改动任何数据。",
-				tests: []string{"NameTooLongForFile", "BodyOfBadChunks", "NoDeleteYet", "RefusedPutKeepsFile"},
+				en:    "PUTs avoid a dead or full data service, and objects on the others stay readable.",
+				zh:    "PUT 会避开宕机或写满的数据服务，其他数据服务上的对象照常可读。",
+				tests: []string{"DataServiceKilled", "PutRightAfterKill", "StoreRootGone", "FullServiceIsSkipped"},
+			},
+			{
+				en:    "If a data service fails during a request, a PUT tries another, or the client sees an error.",
+				zh:    "数据服务在请求途中出故障时，要么 PUT 换一个数据服务，要么客户端收到错误。",
+				tests: []string{"ConnectionIsCut", "HolderStalls", "ConfirmationIsLost", "KillInMidPut"},
+			},
+			{
+				en: "A bad request gets a clear error, and changes nothing.",
+				zh: "错误的请求会得到明确的报错，而且不改动任何数据。",
+				tests: []string{
+					"NameTooLongForFile", "BodyOfBadChunks", "NoDeleteYet", "RefusedPutKeepsFile", "ObjectTooLarge",
+				},
 			},
 			{
 				en:    "A service refuses wrong certificates, and files that it does not understand.",
@@ -105,27 +123,42 @@ func promises() map[int][]promise {
 		},
 		3: {
 			{
-				en:    "Each PUT and DELETE adds a version, and old ones stay.",
-				zh:    "每次 PUT 和 DELETE 都添加一个版本，旧版本仍然保留。",
-				tests: []string{"Versions", "OldVersions", "DeleteObject", "NamesAreNoPatterns"},
+				en: "Each PUT and DELETE adds a version, and old ones stay.",
+				zh: "每次 PUT 和 DELETE 都添加一个版本，旧版本仍然保留。",
+				tests: []string{
+					"Versions", "OldVersions", "DeleteObject", "NamesAreNoPatterns", "LongHistory", "IndicesAreDurable",
+				},
+			},
+			{
+				en:    "A GET returns the newest version, or an error if it cannot.",
+				zh:    "GET 返回最新的版本，做不到时就报错。",
+				tests: []string{"MetadataReadsFail", "FileComesBack", "HolderIsLate", "LinearizableVersions"},
 			},
 			{
 				en:    "Of two writers, only one gets a version number.",
 				zh:    "两个写入方争同一个版本号，只有一个能拿到。",
-				tests: []string{"ConcurrentVersions"},
+				tests: []string{"ConcurrentVersions", "MetadataWritesFail", "WriterGivesUp"},
 			},
 			{
 				en: "A conditional write succeeds only if its condition still holds.",
 				zh: "条件写入只在条件仍然成立时才成功。",
 				tests: []string{
 					"PutIfVersion", "PutIfAbsent", "ConditionBeforeBody", "ConditionAfterBody",
-					"PutLosesRace", "DeleteLosesRace",
+					"PutLosesRace", "DeleteLosesRace", "ConditionalWrites",
 				},
 			},
 			{
-				en:    "A PUT stores the bytes first, and the version last.",
-				zh:    "PUT 先存内容，最后才添加版本。",
-				tests: []string{"BodyCutShort", "FailedCommit", "ElasticsearchRestart"},
+				en: "A PUT stores the bytes first, and the version last.",
+				zh: "PUT 先存内容，最后才添加版本。",
+				tests: []string{
+					"BodyCutShort", "BodyCutShortKeepsOld", "FailedCommit", "KillInMidPut", "ConnectionIsCut",
+					"ElasticsearchRestart", "MetadataWritesFail", "PutOutlastsSilence",
+				},
+			},
+			{
+				en:    "If Elasticsearch fails or loses its index, the client gets an error, not a wrong answer.",
+				zh:    "Elasticsearch 出故障或丢了索引时，请求会报错，不会返回不对的结果。",
+				tests: []string{"ElasticsearchRestart", "ElasticsearchSilent", "LostIndex", "HalfAList"},
 			},
 			{
 				en:    "Content is stored under the SHA-256 that the client sends.",
@@ -144,7 +177,7 @@ func promises() map[int][]promise {
 				zh: "请求或文档有错时，会得到明确的报错。",
 				tests: []string{
 					"LengthIsNeeded", "OwnMetadataTooLarge", "BadHeaders", "BadVersions", "BadQueries",
-					"ImpossibleSize", "DocumentsThatLie", "HighestVersion",
+					"ImpossibleSize", "DocumentsThatLie", "HighestVersion", "NameMustBeKeyword", "ObjectTooLarge",
 				},
 			},
 		},

@@ -28,6 +28,7 @@ func locating() capability      { return capability{since: 2} }           // GET
 func spreading() capability     { return capability{since: 2} }           // several data services and API services
 func oneFileOfName() capability { return capability{since: 2, until: 2} } // chapter 3 has one file per hash
 func wholeObjects() capability  { return capability{since: 2, until: 4} } // one data service holds the whole object
+func oneStep() capability       { return capability{since: 2, until: 3} } // chapter 4 uploads in two phases
 func fullness() capability      { return capability{since: 2} }           // a full data service is skipped
 func recovery() capability      { return capability{since: 2} }           // services and broker may stop and return
 func versioning() capability    { return capability{since: 3} }           // every PUT is a version, none is lost
@@ -48,6 +49,9 @@ func starting() capability { return capability{since: 1} }  // -help, and a clea
 func twoAPIs() capability  { return capability{since: 10} } // S3 beside the native API
 
 func resuming() capability { return capability{since: 6} } // ranges and resumable uploads
+
+// only clients write to the index; from chapter 8 on, maintenance removes old versions
+func wholeHistory() capability { return capability{since: 3, until: 7} }
 
 // an API service spreads what its PUTs could not; from chapter 8 on, maintenance does that
 func remembering() capability { return capability{since: 5, until: 7} }
@@ -150,6 +154,7 @@ func requestTests() []Test {
 		{"BodyCutShort", badRequests(), bodyCutShort, Shared},
 		{"BodyCutShortKeepsOld", badRequests(), bodyCutShortKeepsOld, Shared},
 		{"PartialPut", badRequests(), partialPut, Shared},
+		{"ObjectTooLarge", oneStep(), objectTooLarge, Shared},
 		{"RefusedPutKeepsFile", namedFiles(), refusedPutKeepsFile, Shared},
 		{"HalfClosedConnection", objects(), halfClosedConnection, Shared},
 		{"ClientStalls", badRequests(), clientStalls, Shared},
@@ -162,6 +167,21 @@ func spreadTests() []Test {
 	return []Test{
 		{"Locate", wholeObjects(), locate, Shared},
 		{"LocateUnknown", locating(), locateUnknown, Shared},
+		{"StopDuringSearch", oneFileOfName(), stopDuringSearch, Shared},
+		{"SilenceIsNotNo", oneFileOfName(), silenceIsNotNo, Shared},
+		{"SearchesAreLimited", oneFileOfName(), searchesAreLimited, Shared},
+		{"FirstYesIsEnough", oneFileOfName(), firstYesIsEnough, Shared},
+		{"BadMessagesAreIgnored", oneFileOfName(), badMessagesAreIgnored, Shared},
+		{"ListIsLimited", oneFileOfName(), listIsLimited, Shared},
+		{"ListSettles", oneFileOfName(), listSettles, Shared},
+		{"OwnOutageKillsNobody", oneFileOfName(), ownOutageKillsNobody, Shared},
+		{"FullServiceIsSkipped", oneFileOfName(), fullServiceIsSkipped, Shared},
+		{"HolderIsLate", oneStep(), holderIsLate, Shared},
+		{"PutOutlastsSilence", capability{since: 3, until: 3}, putOutlastsSilence, Shared},
+		{"NewAPIServiceWaits", oneFileOfName(), newAPIServiceWaits, Shared},
+		{"NoDataServiceIsAlive", oneFileOfName(), noDataServiceIsAlive, Shared},
+		{"HolderStalls", oneFileOfName(), holderStalls, OwnStore},
+		{"ConfirmationIsLate", oneFileOfName(), confirmationIsLate, OwnStore},
 		{"AbsenceIsKnownAtOnce", locating(), absenceIsKnownAtOnce, Alone | Simulated},
 		{"EitherAPIService", spreading(), eitherAPIService, Shared},
 		{"AllDataServicesAreUsed", wholeObjects(), allDataServicesAreUsed, Shared},
@@ -189,6 +209,7 @@ func versionTests() []Test {
 		{"BadHeaders", ownMetadata(), badHeaders, Shared},
 		{"Versions", versioning(), versions, Shared},
 		{"OldVersions", versioning(), oldVersions, Shared},
+		{"LongHistory", wholeHistory(), longHistory, Shared},
 		{"BadVersions", versioning(), badVersions, Shared},
 		{"BadQueries", versioning(), badQueries, Shared},
 		{"DeleteObject", versioning(), deleteObject, Shared},
@@ -205,7 +226,10 @@ func versionTests() []Test {
 		{"ConditionAfterBody", versioning(), conditionAfterBody, Shared},
 		{"PutLosesRace", versioning(), putLosesRace, OwnStore | Simulated},
 		{"DeleteLosesRace", versioning(), deleteLosesRace, OwnStore | Simulated},
+		{"MetadataReadsFail", wholeHistory(), metadataReadsFail, OwnStore},
+		{"MetadataWritesFail", wholeHistory(), metadataWritesFail, OwnStore},
 		{"NamesAreNoPatterns", versioning(), namesAreNoPatterns, Shared},
+		{"NameMustBeKeyword", wholeHistory(), nameMustBeKeyword, Shared},
 		{"IndicesAreDurable", versioning(), indicesAreDurable, OwnStore | Simulated},
 		{"LostIndex", versioning(), lostIndex, OwnStore | Simulated},
 		{"ElasticsearchRestart", versioning(), elasticsearchRestart, OwnServers | Simulated},
@@ -389,6 +413,8 @@ func faultTests() []Test {
 		{"FailingFsync", durability(), failingFsync, OwnStore},
 		{"FailingFsyncOfDirectory", verifying(), failingFsyncOfDirectory, OwnStore},
 		{"KillInMidPut", durability(), killInMidPut, OwnStore},
+		{"ConnectionIsCut", oneStep(), connectionIsCut, OwnStore},
+		{"ConfirmationIsLost", oneFileOfName(), confirmationIsLost, OwnStore},
 		{"Arguments", starting(), arguments, Shared},
 		{"PortTaken", starting(), portTaken, Shared},
 		{"RunMainFile", spreading(), runMainFile, Shared},
@@ -405,6 +431,7 @@ func faultTests() []Test {
 		{"FileComesBack", wholeObjects(), fileComesBack, Shared},
 		{"StoreRootGone", spreading(), storeRootGone, Exclusive | Simulated},
 		{"DataServiceKilled", wholeObjects(), dataServiceKilled, Exclusive},
+		{"PutRightAfterKill", oneStep(), putRightAfterKill, Exclusive},
 		{"DataServiceFrozen", wholeObjects(), dataServiceFrozen, Exclusive},
 		{"DataServiceSlow", wholeObjects(), dataServiceSlow, Alone},
 		{"AllDataServicesDown", recovery(), allDataServicesDown, Exclusive | Simulated},
