@@ -16,7 +16,7 @@ labs:
       - en: While m.last has maxServices live addresses, hear ignores new ones, but still updates the known ones. Dead ones do not count.
         zh: m.last 里已有 maxServices 个存活的地址时，hear 忽略新地址，已知的地址照常更新。失效的地址不占名额。
       - en: Live returns the live addresses, sorted, even together with an error. A data service is dead after lifetime without a heartbeat, unless the broker is unreachable.
-        zh: Live 返回排好序的存活地址，即使同时返回错误也是如此。数据服务超过 lifetime 没有心跳就算失效，但连不上消息队列时不算。
+        zh: Live 返回排好序的存活地址，即使同时返回错误也是如此。数据服务超过 lifetime 没有心跳就算失效，但连不上消息代理时不算。
       - en: If m.broker.ListeningSince fails, Live returns that error. If roundTime has not passed since that time, or if the list is empty, it returns a 503 from httpd.Unavailable.
         zh: m.broker.ListeningSince 出错时，Live 返回该错误。从它给出的时刻算起还不到 roundTime，或者名单为空时，用 httpd.Unavailable 返回 503。
       - en: hear and Live are safe for concurrent use.
@@ -33,7 +33,7 @@ labs:
         why: {en: the list of live data services, zh: 存活的数据服务名单}
       - file: common/rabbitmq/rabbitmq.go
         names: [Client.Broadcast, Client.ListeningSince]
-        why: {en: what you need of the broker, zh: 要用到的消息队列功能}
+        why: {en: what you need of the broker, zh: 要用到的消息代理功能}
     hints:
       - en: Announce is a loop. It calls sendHeartbeat, and then waits in a select for ctx.Done() or time.After. sendHeartbeat sends with broker.Broadcast.
         zh: Announce 是一个循环：调用 sendHeartbeat，再用 select 等待 ctx.Done() 或 time.After。sendHeartbeat 用 broker.Broadcast 发送。
@@ -126,7 +126,7 @@ labs:
         why: {en: "the replies, and what the caller does with your result", zh: 收到的回答，以及调用者怎样使用你的结果}
       - file: common/rabbitmq/rabbitmq.go
         names: [Message]
-        why: {en: a message from the broker, zh: 消息队列送来的消息}
+        why: {en: a message from the broker, zh: 消息代理送来的消息}
     hints:
       - en: Keep a set of the live services that are still silent. While it is not empty, wait in a select for a reply or for ctx.Done().
         zh: 用一个集合记录还没有回答的存活服务。只要集合不空，就用 select 等待回答或 ctx.Done()。
