@@ -48,3 +48,18 @@ func TestCaptions(t *testing.T) {
 		}
 	}
 }
+
+// TestLessonsLeadIntoLabs checks what the labs need from a lesson. The store must still run, because its page shows
+// them. And terminal 2 must not export that store's settings, because their tests would inherit them.
+func TestLessonsLeadIntoLabs(t *testing.T) {
+	for _, chapter := range chapters(t) {
+		p := page(t, docpath.Lesson(chapter))
+		before, _, hasLabs := strings.Cut(string(p.source), "\ngo run ./tools/learn start ")
+		assert.True(t, hasLabs, "%s does not start the labs", p.Path)
+		assert.False(t, strings.Contains(before, "\n"+console.Interrupt+"\n"), "%s stops the store before the labs", p.Path)
+
+		for _, step := range Steps(p) {
+			assert.NotRegexp(t, `^(\.|source|export) `, step.Command, "%s:%d", p.Path, step.Line)
+		}
+	}
+}
