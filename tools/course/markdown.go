@@ -22,23 +22,31 @@ import (
 	"github.com/yuin/goldmark/util"
 )
 
+// SectionPrefix begins the ID of each heading in a host, so that it cannot collide with the host's own IDs.
+const SectionPrefix = "section-"
+
 // Host is a page of another program that shows a Markdown file in a panel. It loads assets/code.css.
 type Host struct {
-	// Link returns the link from the host to an address of the site.
+	// Link returns the link from the host to an address of the site, which may end in an anchor.
 	Link func(address string) string
 	// Block may replace a fenced code block, given its info string. If it returns "", the site renders the block.
 	Block func(info, code string) (template.HTML, error)
 }
 
-// Embed renders markdown, the text of a file in docs/, for a host. Headings get no IDs, which could collide with those
-// of the host. Names in code are not links, so nothing has to wait for the type checker.
+// Embed renders markdown, the text of a file in docs/, for a host. Names in code are not links, so nothing has to wait
+// for the type checker.
 func (s *Site) Embed(file, markdown string, host Host) (template.HTML, error) {
 	p, err := s.newPage(languageOf(file), nameOf(file))
 	if err != nil {
 		return "", err
 	}
 	p.host = &host
-	return parse(file, markdown).render(p)
+
+	d := parse(file, markdown)
+	if err := s.shareIDs(d); err != nil {
+		return "", err
+	}
+	return d.render(p)
 }
 
 // document shows a Markdown file.
@@ -73,17 +81,22 @@ type document struct {
 	page     *page
 }
 
-// document parses a file. Its headings have the same IDs in both languages, so switching keeps the place.
+// document parses a file for the site.
 func (s *Site) document(src *source) (*document, error) {
 	// The line below the title has links for readers on GitHub. The site has its own, and keeps only the reading time.
 	links := regexp.MustCompile(`(?m)^\[(?:中文|English)\]\(.*?\)(?: · (\d+ \S+))?.*`)
 	d := parse(src.file, links.ReplaceAllString(src.text, "$1"))
-	if languageOf(src.file) != "zh" {
-		return d, nil
+	return d, s.shareIDs(d)
+}
+
+// shareIDs gives the headings of a Chinese document the IDs of its English twin, so switching keeps the place.
+func (s *Site) shareIDs(d *document) error {
+	if languageOf(d.file) != "zh" {
+		return nil
 	}
-	src, err := s.source(twin(src.file, "en"))
+	src, err := s.source(twin(d.file, "en"))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	english := parse(src.file, src.text)
 	d.ids = map[*ast.Heading]string{}
@@ -93,7 +106,7 @@ func (s *Site) document(src *source) (*document, error) {
 			d.ids[h] = english.anchors[english.headings[i]]
 		}
 	}
-	return d, nil
+	return nil
 }
 
 func parse(file, markdown string) *document {
@@ -183,12 +196,10 @@ func (d *document) renderHeading(w util.BufWriter, _ []byte, node ast.Node, ente
 	tag, id := "h"+strconv.Itoa(h.Level), d.ids[h]
 	var out string
 	switch {
-	case d.page.host != nil && entering:
-		out = "<" + tag + ">"
 	case entering:
-		out = "<" + tag + ` id="` + id + `">`
+		out = "<" + tag + ` id="` + d.idOf(id) + `">`
 		if d.anchors[h] != id {
-			out += `<span id="` + d.anchors[h] + `"></span>`
+			out += `<span id="` + d.idOf(d.anchors[h]) + `"></span>`
 		}
 	case d.page.host == nil && h.Level > 1:
 		out = string(d.page.Switch(id)) + "</" + tag + ">\n"
@@ -197,6 +208,14 @@ func (d *document) renderHeading(w util.BufWriter, _ []byte, node ast.Node, ente
 	}
 	_, err := w.WriteString(out)
 	return ast.WalkContinue, err
+}
+
+// idOf returns the ID of the element that an anchor names.
+func (d *document) idOf(anchor string) string {
+	if d.page.host != nil {
+		return SectionPrefix + anchor
+	}
+	return anchor
 }
 
 // Switch returns a link to a heading in the other language. It is for browsers without scripts, where the link at the
@@ -220,17 +239,17 @@ func (d *document) resolve(to string) string {
 	}
 	file, anchor, hasAnchor := strings.Cut(to, "#")
 	if file == "" {
-		file = path.Base(d.file)
+		return "#" + d.idOf(anchor)
 	}
 	file = path.Join(path.Dir(d.file), file)
-	to = d.page.toFile(file)
+	address := d.page.addressOf(file)
 	if info, err := os.Stat(filepath.Join(d.page.site.root, file)); err == nil && info.IsDir() {
-		to = d.page.To(directoryPage(file))
+		address = in(d.page.Language, directoryPage(file))
 	}
-	if hasAnchor && d.page.host == nil {
-		to += "#" + anchor
+	if hasAnchor {
+		address += "#" + anchor
 	}
-	return to
+	return d.page.At(address)
 }
 
 // label prepares a table for a narrow screen. If its rows are too long for one, each becomes a list, in which a cell

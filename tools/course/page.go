@@ -186,14 +186,17 @@ func (p *page) directory(dir string) error {
 }
 
 // toFile returns the link to the page that shows a file.
-func (p *page) toFile(file string) string {
+func (p *page) toFile(file string) string { return p.At(p.addressOf(file)) }
+
+// addressOf returns the address of a file of the repository, in the language of this page if the file has none.
+func (p *page) addressOf(file string) string {
 	switch {
 	case isPicture(file):
-		return p.At(nameOf(file))
+		return nameOf(file)
 	case languageOf(file) != "":
-		return p.At(in(languageOf(file), nameOf(file)))
+		return in(languageOf(file), nameOf(file))
 	}
-	return p.To(nameOf(file))
+	return in(p.Language, nameOf(file))
 }
 
 // above returns the directories above a file, the root first.
