@@ -21,18 +21,29 @@ import (
 type lesson struct {
 	HTML template.HTML
 	Hash string // of HTML
+	Runs bool   // this is the lesson of the running chapter, so its commands have buttons
 
 	block    *template.Template // for commands
 	texts    map[string]string
-	runs     bool // this is the lesson of the running chapter, so its commands have buttons
+	store    *cluster.Cluster
 	commands []command
+	workdir  workdir    // after the last of commands
+	lacks    []mismatch // what the store lacks of the start command, once that is among commands
 }
 
 // command is a command in a lesson.
 type command struct {
 	console.Step
-	Number int  // its place in the lesson
-	Free   bool // the lesson does not show the output
+	Number   int        // its place in the lesson
+	Free     bool       // the lesson does not show the output
+	Dir      string     // where it runs, as a word of the shell
+	ShowsDir bool       // it is the first of its block, or the command before it has changed the directory
+	Lacks    []mismatch // of the start command: what the store does not have
+}
+
+// Starts reports whether the command starts the store.
+func (c command) Starts() bool {
+	return c.Terminal == "1" && c.Command != "" && c.Command != console.Interrupt
 }
 
 // lessonOf returns the name of a chapter's lesson on the website.
@@ -53,7 +64,9 @@ func rootOf(chapter string) string {
 // lesson returns a page of docs/ in a language, given its name on the website. Its commands use the
 // addresses and the directory of this store.
 func (p *Page) lesson(language, page string) (*lesson, error) {
-	l := &lesson{runs: page == lessonOf(p.cfg.Chapter)}
+	l := &lesson{
+		Runs: page == lessonOf(p.cfg.Chapter), store: p.cfg.Cluster, workdir: workdir{current: cluster.Quote(p.root)},
+	}
 	file := docpath.In(language, course.FileOf(path.Base(page)))
 
 	source, err := os.ReadFile(filepath.Join(p.root, file))
@@ -78,11 +91,15 @@ func (p *Page) lesson(language, page string) (*lesson, error) {
 // link returns the link to an address of the course. Other pages of docs/ open in place of the
 // lesson, except walkthroughs: the website shows them with their diffs.
 func (p *Page) link(address string) string {
-	name, isChinese := strings.CutPrefix(address, "zh/")
+	page, anchor, hasAnchor := strings.Cut(address, "#")
+	name, isChinese := strings.CutPrefix(page, "zh/")
 	if strings.HasPrefix(name, "step") || !has(p.root, course.FileOf(name)) {
 		return "course/" + address
 	}
 
+	if hasAnchor {
+		name += "#" + course.SectionPrefix + anchor
+	}
 	if isChinese {
 		return "?lang=zh&page=" + name
 	}
@@ -118,17 +135,34 @@ func (p *Page) asHere(text string) string {
 
 // renderBlock renders the commands of the running chapter's lesson with buttons. It returns "" for other blocks.
 func (l *lesson) renderBlock(info, code string) (template.HTML, error) {
-	if !l.runs {
+	commands := commandsIn(info, code)
+	if !l.Runs || len(commands) == 0 {
 		return "", nil
 	}
-	commands := commandsIn(info, code)
 	for i := range commands {
-		commands[i].Number = len(l.commands) + i
+		l.add(&commands[i])
+		commands[i].ShowsDir = i == 0 || commands[i].Dir != commands[i-1].Dir
 	}
-	l.commands = append(l.commands, commands...)
+
+	needsStore := commands[0].Terminal == "" && !commands[0].Free
+	warns := needsStore && len(l.lacks) > 0
 	var html strings.Builder
-	err := l.block.Execute(&html, map[string]any{"Commands": commands, "T": l.texts})
+	err := l.block.Execute(&html, map[string]any{"Commands": commands, "Warns": warns, "T": l.texts})
 	return template.HTML(html.String()), err
+}
+
+// add appends the next command, and fills in what follows from the commands before it.
+func (l *lesson) add(c *command) {
+	c.Number = len(l.commands)
+	switch {
+	case c.Starts():
+		c.Lacks = lacks(l.store, c.Command)
+		l.lacks = c.Lacks
+	case c.Terminal == "":
+		c.Dir = l.workdir.current
+		l.workdir.follow(c.Command)
+	}
+	l.commands = append(l.commands, *c)
 }
 
 // commandsIn returns the commands in a code block. tests/docs/doc.go describes info.

@@ -236,7 +236,8 @@ func TestStop(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended, ignore := make(chan error, 1), func(string) {}
 	go func() {
-		_, err := page.typeIn(ctx, command{Step: console.Step{Command: "sleep 1000 >" + pipe + " & wait"}}, "en", ignore)
+		hang := command{Step: console.Step{Command: "sleep 1000 >" + pipe + " & wait"}, Dir: "."}
+		_, err := page.typeIn(ctx, hang, "en", ignore)
 		ended <- err
 	}()
 	running, err := os.Open(pipe) // returns when sleep has it open too
@@ -246,7 +247,7 @@ func TestStop(t *testing.T) {
 	_, err = io.ReadAll(running) // returns when sleep has ended
 	require.NoError(t, err)
 	require.ErrorIs(t, <-ended, context.Canceled)
-	again := command{Step: console.Step{Command: "echo again", Want: []string{"again"}}}
+	again := command{Step: console.Step{Command: "echo again", Want: []string{"again"}}, Dir: "."}
 	done, err := page.typeIn(t.Context(), again, "en", ignore)
 	require.NoError(t, err)
 	require.True(t, done.Same, done.Printed)
