@@ -153,6 +153,7 @@ func (p *Page) routes() http.Handler {
 	mux.HandleFunc("GET /{$}", p.index)
 	mux.Handle("GET /assets/", http.FileServerFS(assets))
 	mux.HandleFunc("GET /course/", p.serveCourse)
+	mux.Handle("POST /lesson/stop", p.withToken(http.HandlerFunc(p.shell.stop)))
 	mux.Handle("POST /lesson/{lesson}/{number}", p.withToken(http.HandlerFunc(p.run)))
 	mux.HandleFunc("GET /events", p.events)
 	mux.HandleFunc("GET /pieces", p.pieces)

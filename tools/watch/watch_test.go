@@ -45,6 +45,7 @@ func TestActionsNeedTheToken(t *testing.T) {
 	for _, token := range []string{"", "wrong", "secre", "secrets"} {
 		for _, target := range []string{
 			"POST /lesson/hash/0", "POST /services/dataservice-1/kill", "POST /servers/broker/stop", "POST /services/dataservice-1/files/a/corrupt",
+			"POST /lesson/stop",
 			"GET /store/apiservice-1/objects/a", "PUT /store/apiservice-1/objects/a", "DELETE /store/apiservice-1/objects/a",
 		} {
 			method, path, _ := strings.Cut(target, " ")
