@@ -17,7 +17,8 @@ import (
 )
 
 // TestLesson runs the lesson of chapter 5 by clicking on its commands, from the first to the last. Each prints what
-// the page promises, and the picture shows what it did.
+// the page promises, and the picture shows what it did. Repairs that the reader has caused with buttons, and a second
+// click on a cd, must change nothing.
 func TestLesson(t *testing.T) {
 	ci.Only(t)
 	s := newSetup(t)
@@ -26,17 +27,39 @@ func TestLesson(t *testing.T) {
 	commands := get(p, chromedp.Evaluate[[]string](
 		`[...document.querySelectorAll("[data-command]")].map((button) => button.dataset.command)`))
 	require.NotEmpty(t, commands)
+	p.sees(".command .ok", "done")
+	require.Equal(t, "^C", eval[string](p, `[...document.querySelectorAll(".command > code")].at(-1).textContent`),
+		"the labs need the page, so Ctrl-C must come after them")
 	for _, number := range commands {
 		p.runs(number)
 		switch typed := p.text(chromedp.CSS(fmt.Sprintf(`.command:has([data-command=%q]) code`, number))); {
 		case strings.HasPrefix(typed, "curl -fsS -T photo"):
 			p.sees("#object-list", "photo")
 			p.sees("#story-request", "PUT /objects/photo")
+		case strings.HasPrefix(typed, "cd /"):
+			p.runs(number)
+		case strings.HasPrefix(typed, "hash="):
+			p.click(`[data-key="choose photo"]`)
+			p.corruptAndRepair("photo", 1)
+			p.corruptAndRepair("photo", 2)
 		case strings.HasPrefix(typed, "kill -9 "):
 			p.waits(shows("dataservice-1", "dead") + " && " + shows("dataservice-2", "dead"))
 		}
 	}
 	p.sees("#labs", "0 of 7")
+}
+
+// corruptAndRepair corrupts a shard of an object with its button, clicks "get", and waits for the repair.
+func (p *tab) corruptAndRepair(name string, shard int) {
+	p.t.Helper()
+	const repairs = `Number(document.getElementById("repairs").textContent)`
+	before := eval[int](p, repairs)
+
+	row := fmt.Sprintf(`#piece-list tr[data-shard="%d"]`, shard)
+	p.click(chromedp.CSS(row + ` [data-key^="dd "]`))
+	p.sees(row+" + .below", "✓")
+	require.Contains(p.t, p.get(name), verified)
+	p.waits(fmt.Sprintf("%s > %d", repairs, before))
 }
 
 // runs clicks the button of a command, and waits until it has printed what the page promises.
