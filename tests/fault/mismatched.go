@@ -6,11 +6,11 @@ import (
 	"hash/crc32"
 	"net/http"
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/hash"
 	"gostore/tests/suite"
 )
 
@@ -92,10 +92,24 @@ func mismatchedShard(t *testing.T, s *suite.Store) {
 		})
 		s.RequireObject(t, name, body)
 
-		root := s.OwnerOf(t, files[1]).Root
-		quarantined, err := os.ReadFile(filepath.Join(root, "quarantine", filepath.Base(files[1])))
+		quarantined, err := os.ReadFile(s.QuarantineOf(t, files[1]))
 		require.NoError(t, err, "the forged shard is not in quarantine/")
 		require.True(t, bytes.Equal(forged, quarantined), "the file in quarantine/ is not the forged shard")
+	}
+}
+
+// twoMismatchedShards forges two shards, so that only one choice of four is valid. The object must
+// stay readable, and both shards must be rebuilt.
+func twoMismatchedShards(t *testing.T, s *suite.Store) {
+	s.NeedProcesses(t)
+	for _, pair := range [][2]int{{0, 1}, {3, 5}} {
+		body := suite.NewBody(20_000)
+		name, files, contents := s.PutShards(t, body)
+		for _, shard := range pair {
+			require.NoError(t, os.WriteFile(files[shard], Forge(contents[shard]), 0o644))
+		}
+
+		s.RequireRepaired(t, name, body, contents)
 	}
 }
 
@@ -111,6 +125,11 @@ func mismatchedShardIsNotMultiplied(t *testing.T, s *suite.Store) {
 	remove(t, files[5])
 	requireNoCleanEnd(t, s, name)
 	requireNoCleanEnd(t, s, name)
+
+	// Without a maintenance program, the API service repairs. Wait until it has tried.
+	if s.Cluster.Maintenance == nil {
+		suite.AwaitLine(t, s.Cluster.API[0].LogFile(), "repair failed.*hash="+hash.Of(body).Hex())
+	}
 
 	for _, shard := range []int{0, 5} {
 		require.NoFileExists(t, files[shard], "shard %d was rebuilt from a forged shard", shard)

@@ -73,20 +73,26 @@ func twoDataServicesDown(t *testing.T, s *suite.Store) {
 	suite.Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, bodies) })
 }
 
-// putOneMore puts a new object, reads it back, and adds it to bodies. It retries the PUT, because
-// the API service may not have noticed a fault yet.
+// putOneMore puts a new object, which must get six shards, reads it back, and adds it to bodies. It
+// retries with another one, because the API service may not have noticed a fault yet.
 func putOneMore(t *testing.T, s *suite.Store, bodies map[string][]byte) {
 	t.Helper()
 	name := suite.NewName()
-	body := suite.NewBody(suite.Stripe)
-	suite.Eventually(t, recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], name, body) })
+	var body []byte
+	suite.Eventually(t, recoveryTimeout, func() error {
+		body = suite.NewBody(suite.Stripe)
+		if err := s.TryPut(t.Context(), s.API[0], name, body); err != nil {
+			return err
+		}
+		return s.CheckPlacement(t, body, suite.Shards)
+	})
 
 	s.RequireObject(t, name, body)
 	bodies[name] = body
 }
 
 // threeDataServicesDown kills three of six data services. Reads and writes must fail with one clear
-// line and without a wrong byte, until the services are back.
+// line and without a wrong byte, until one of them is back.
 func threeDataServicesDown(t *testing.T, s *suite.Store) {
 	s.AwaitSix(t)
 	bodies := putMany(t, s)
@@ -106,6 +112,10 @@ func threeDataServicesDown(t *testing.T, s *suite.Store) {
 		require.NoError(t, checkUnreadable(t, s, name))
 	}
 	suite.RequireError(t, http.StatusNotFound, s.Get(t, refusedName), "the GET after a refused PUT")
+
+	require.NoError(t, s.Cluster.Data[0].Start())
+	suite.AwaitHealthy(t, s.Cluster.Data[0])
+	suite.Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, bodies) })
 
 	require.NoError(t, resumeAll(s))
 	suite.Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, bodies) })
@@ -150,6 +160,7 @@ func requirePutFailsWithTwoKilled(t *testing.T, s *suite.Store) {
 	got := putAndKill(t, s, name, body, 2)
 	suite.RequireError(t, http.StatusServiceUnavailable, got, "a PUT that loses two data services")
 	suite.RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET after a failed PUT")
+	require.Zero(t, s.ShardFiles(body), "a PUT commits shards although too few have arrived")
 
 	suite.Eventually(t, recoveryTimeout, func() error { return checkUploads(uploads(t, s), before, 0) })
 }

@@ -25,6 +25,12 @@ const headerSize = 56
 // sumSize is the size of a checksum in a shard file.
 const sumSize = 4
 
+// inBlock returns an offset in a shard file that lies in the block of this stripe.
+func inBlock(stripe int) int {
+	const blockSize = suite.Stripe / suite.DataShards
+	return headerSize + stripe*(blockSize+sumSize) + 10
+}
+
 // remove removes a shard from the disk behind the data service's back.
 func remove(t *testing.T, file string) {
 	t.Helper()
@@ -80,6 +86,26 @@ func threeShardsMissing(t *testing.T, s *suite.Store) {
 	}
 }
 
+// shardsEndInMidGet cuts shards off in the second stripe, so that their downloads end as if their data
+// services had died. With three the response must break off, and with two it must be complete.
+func shardsEndInMidGet(t *testing.T, s *suite.Store) {
+	s.NeedProcesses(t)
+	putAndCut := func(shards ...int) (name string, body []byte) {
+		body = suite.NewBody(2*suite.Stripe + 1000)
+		name, files, _ := s.PutShards(t, body)
+		for _, shard := range shards {
+			require.NoError(t, os.Truncate(files[shard], int64(inBlock(1))))
+		}
+		return name, body
+	}
+
+	name, body := putAndCut(1, 2, 3)
+	requireNoWrongByte(t, s, name, body)
+
+	name, body = putAndCut(0, 3)
+	s.RequireObject(t, name, body)
+}
+
 // parityIsCheckedByPut damages both parity shards, which no GET reads while there are four data
 // shards. The object must stay readable, and a PUT of the same body must repair both.
 func parityIsCheckedByPut(t *testing.T, s *suite.Store) {
@@ -131,20 +157,23 @@ func checkUnreadable(t *testing.T, s *suite.Store, name string) error {
 // object.
 func threeShardsCorrupt(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
-	const inFirstBlock = headerSize + 10
+	tests := []struct{ size, stripe int }{
+		{size: 100_000, stripe: 0},
+		{size: 3 * suite.Stripe, stripe: 1}, // after the response has begun, and before its hash is known
+	}
 
-	for _, size := range []int{100_000, 3 * suite.Stripe} {
-		body := suite.NewBody(size)
+	for _, test := range tests {
+		body := suite.NewBody(test.size)
 		name, files, contents := s.PutShards(t, body)
 
 		for _, file := range files[2:5] {
-			require.NoError(t, suite.Flip(file, inFirstBlock))
+			require.NoError(t, suite.Flip(file, inBlock(test.stripe)))
 		}
 		requireNoWrongByte(t, s, name, body)
 
 		// Flipping the same bit again undoes the damage.
 		for _, file := range files[2:5] {
-			require.NoError(t, suite.Flip(file, inFirstBlock), "a shard was removed although it cannot be rebuilt")
+			require.NoError(t, suite.Flip(file, inBlock(test.stripe)), "a shard that cannot be rebuilt was removed")
 		}
 		s.RequireRepaired(t, name, body, contents)
 	}
@@ -335,17 +364,26 @@ func (d damage) applyTo(file string) error {
 	return os.WriteFile(file, damaged, 0o644)
 }
 
-// corruptionInDifferentStripes corrupts three shards, each in another stripe. The object must stay
-// readable, and no repair may change that.
+// corruptionInDifferentStripes corrupts three shards, each in another stripe, so every stripe still
+// has five intact blocks. The object must stay readable during the repair, which must replace only
+// the corrupt shards.
 func corruptionInDifferentStripes(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
-	body := suite.NewBody(3 * suite.Stripe)
-	name, files, _ := s.PutShards(t, body)
-	for i, file := range files[:3] {
-		require.NoError(t, suite.Flip(file, 100+i*(suite.Stripe/suite.DataShards+4)))
+	const numCorrupt = 3
+	body := suite.NewBody(numCorrupt * suite.Stripe)
+	name, files, contents := s.PutShards(t, body)
+
+	for stripe, file := range files[:numCorrupt] {
+		require.NoError(t, suite.Flip(file, inBlock(stripe)))
 	}
-	for start := time.Now(); time.Since(start) < 2*time.Second; {
-		s.RequireObject(t, name, body)
-		time.Sleep(10 * time.Millisecond)
+
+	suite.Eventually(t, suite.RepairTimeout, func() error {
+		err := s.TryGet(t.Context(), s.API[0], name, body)
+		require.NoError(t, err, "a GET fails although each stripe has five intact blocks")
+		return s.CheckShards(t.Context(), body, contents)
+	})
+
+	for _, file := range files[numCorrupt:] {
+		require.NoFileExists(t, s.QuarantineOf(t, file), "a repair replaces an intact shard")
 	}
 }

@@ -30,9 +30,9 @@ func silentDataServices(t *testing.T, s *suite.Store) {
 	s.AwaitSix(t)
 }
 
-// hangingShards replaces two shards with FIFOs, from which a read never returns. The object must
-// stay readable and writable, and both shards must be rebuilt.
-func hangingShards(t *testing.T, s *suite.Store) {
+// unreadableShards replaces two shards with FIFOs, which a data service refuses to read. The object
+// must stay readable and writable, and both shards must be rebuilt.
+func unreadableShards(t *testing.T, s *suite.Store) {
 	s.NeedProcesses(t)
 	body := suite.NewBody(suite.Stripe + 1000)
 	name, files, contents := s.PutShards(t, body)
@@ -40,14 +40,14 @@ func hangingShards(t *testing.T, s *suite.Store) {
 	replaceWithFIFOs(t, files[0], files[1])
 	start := time.Now()
 	s.Put(t, suite.NewName(), body)
-	require.Less(t, time.Since(start), suite.RepairTimeout, "a PUT waits for shards that hang")
+	require.Less(t, time.Since(start), suite.RepairTimeout, "a PUT waits for a FIFO")
 	awaitRegularFiles(t, files[0], files[1])
 	s.RequireShards(t, body, contents)
 
 	replaceWithFIFOs(t, files[1], files[2])
 	start = time.Now()
 	s.RequireObject(t, name, body)
-	require.Less(t, time.Since(start), suite.RepairTimeout, "a GET waits for shards that hang")
+	require.Less(t, time.Since(start), suite.RepairTimeout, "a GET waits for a FIFO")
 	awaitRegularFiles(t, files[1], files[2])
 	s.RequireShards(t, body, contents)
 }
@@ -70,7 +70,7 @@ func awaitRegularFiles(t *testing.T, files ...string) {
 				return err
 			}
 			if !info.Mode().IsRegular() {
-				return fmt.Errorf("a shard that hangs was not rebuilt: %s", file)
+				return fmt.Errorf("an unreadable shard was not rebuilt: %s", file)
 			}
 			return nil
 		})

@@ -27,7 +27,9 @@ func shardTests() []suite.Test {
 	return []suite.Test{
 		{Name: "TwoShardsMissing", Run: twoShardsMissing},
 		{Name: "ThreeShardsMissing", Run: threeShardsMissing},
+		{Name: "ShardsEndInMidGet", Run: shardsEndInMidGet},
 		{Name: "MismatchedShard", Run: mismatchedShard},
+		{Name: "TwoMismatchedShards", Run: twoMismatchedShards},
 		{Name: "MismatchedShardIsNotMultiplied", Run: mismatchedShardIsNotMultiplied},
 		{Name: "MismatchedShardIsFoundByPut", Run: mismatchedShardIsFoundByPut},
 		{Name: "ParityIsCheckedByPut", Run: parityIsCheckedByPut},
@@ -36,7 +38,7 @@ func shardTests() []suite.Test {
 		{Name: "DamagedShards", Run: damagedShards},
 		{Name: "CorruptionInDifferentStripes", Run: corruptionInDifferentStripes},
 		{Name: "Network", Run: network, Needs: suite.OwnStore | suite.Simulated},
-		{Name: "HangingShards", Run: hangingShards},
+		{Name: "UnreadableShards", Run: unreadableShards},
 		{Name: "SilentDataServices", Run: silentDataServices, Needs: suite.Alone | suite.OwnStore | suite.Simulated},
 		{Name: "ThreeShardsReturn", Run: threeShardsReturn, Needs: suite.Exclusive | suite.Simulated},
 		{Name: "TwoDataServicesDown", Run: twoDataServicesDown, Needs: suite.Exclusive | suite.Simulated},

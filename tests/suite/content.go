@@ -2,7 +2,6 @@ package suite
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -10,9 +9,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
@@ -85,6 +83,26 @@ func equalContentIsStoredOnce(t *testing.T, s *Store) {
 		s.RequireObject(t, name, body)
 	}
 	s.RequireFiles(t, 1, body[:prefixLen])
+}
+
+// storedContentIsFound gives each data service a blob, as if those before it in the blob's order had
+// been down. A PUT must find it there, and not store another copy where the hash points.
+func storedContentIsFound(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+
+	// Repeat with other bodies, because on a busy machine a holder may reply too late.
+	Eventually(t, 3*recoveryTimeout, func() error {
+		for _, p := range s.Cluster.Data {
+			body := NewBody(1000)
+			s.uploadTo(t, p, hash.Of(body).Hex(), body)
+
+			s.Put(t, NewName(), body)
+			if files := s.contentFiles(t, body); len(files) != 1 {
+				return fmt.Errorf("a PUT ignores the data service that has its blob, and leaves %s", DescribeFiles(files))
+			}
+		}
+		return nil
+	})
 }
 
 // equalContentAtOnce puts the same body under 16 names concurrently. All objects must be readable.
@@ -173,7 +191,7 @@ func (s *Store) contentFiles(t *testing.T, body []byte) []string {
 }
 
 // putRepairsCorruptFile corrupts a file, then puts the same body again before a GET notices. Both
-// objects must be readable.
+// objects must be readable. The same holds after the file is deleted.
 func putRepairsCorruptFile(t *testing.T, s *Store) {
 	s.NeedProcesses(t)
 
@@ -189,6 +207,12 @@ func putRepairsCorruptFile(t *testing.T, s *Store) {
 	err := s.TryGet(t.Context(), s.API[0], newName, body)
 	require.NoError(t, err, "a PUT has relied on a corrupt file: it got 200, but its object cannot be read")
 	s.RequireObject(t, oldName, body)
+
+	// The data service still has the deleted file in its index.
+	require.NoError(t, os.Remove(file))
+	s.Put(t, NewName(), body)
+	err = s.TryGet(t.Context(), s.API[0], oldName, body)
+	require.NoError(t, err, "a PUT has relied on a file that was deleted")
 }
 
 // corruptFile damages the only file of an object in several ways. A GET must fail and quarantine
@@ -229,9 +253,15 @@ func (s *Store) requireQuarantined(t *testing.T, what string, body []byte, damag
 	file := s.RequireFiles(t, 1, body[:prefixLen])[0]
 	damaged := damage(bytes.Clone(body))
 	require.NoError(t, os.WriteFile(file, damaged, 0o644))
-	s.requireGetFails(t, name, what)
 
-	quarantined := filepath.Join(s.OwnerOf(t, file).Root, "quarantine", filepath.Base(file))
+	const small = 1000 // arrives in one read, so it is verified before the response starts
+	if len(body) <= small {
+		RequireError(t, http.StatusServiceUnavailable, s.Get(t, name), "the GET of an object after", what)
+	} else {
+		s.requireGetFails(t, name, what)
+	}
+
+	quarantined := s.QuarantineOf(t, file)
 	require.NoFileExists(t, file, "a blob is still in objects/ after a GET, although %s", what)
 	require.FileExists(t, quarantined, "a blob is not in quarantine/ after a GET, although %s", what)
 
@@ -241,6 +271,12 @@ func (s *Store) requireQuarantined(t *testing.T, what string, body []byte, damag
 
 	s.Put(t, name, body)
 	s.RequireObject(t, name, body)
+}
+
+// QuarantineOf returns the path that a stored file gets if its data service quarantines it.
+func (s *Store) QuarantineOf(t *testing.T, file string) string {
+	t.Helper()
+	return filepath.Join(s.OwnerOf(t, file).Root, "quarantine", filepath.Base(file))
 }
 
 // uploadInTwoPhases sends a data service uploads that are too short, too long, dropped or unknown.
@@ -272,45 +308,63 @@ func uploadInTwoPhases(t *testing.T, s *Store) {
 	s.RequireFiles(t, 1, body[:prefixLen])
 	got = s.Send(t, http.MethodGet, dataURL+"/objects/"+hash.Of(body).Hex(), nil)
 	require.True(t, bytes.Equal(body, got.Body), "the data service does not return the bytes that were uploaded")
+
+	s.requireNoCommitInMidPatch(t, dataURL)
 }
 
-// refusedUploadIsDropped checks that an API service drops an upload that it cannot complete. A data
-// service does that by itself if a PATCH breaks off. So a proxy in front of each refuses every
-// PATCH, and only the API service knows that the upload has failed.
-func refusedUploadIsDropped(t *testing.T, s *Store) {
-	var refused sync.Map // the paths of the uploads
-	var dropped atomic.Bool
-	refusePatch := func(r *http.Request, _ string) (int, string) {
-		if r.Method == http.MethodPatch {
-			refused.Store(r.URL.Path, true)
-			return http.StatusServiceUnavailable, "the test refuses this PATCH"
-		}
+// requireNoCommitInMidPatch commits an upload while its PATCH is running. That must fail, and leave
+// the upload intact.
+func (s *Store) requireNoCommitInMidPatch(t *testing.T, dataURL string) {
+	body := NewBody(1000)
+	upload := s.beginTempUpload(t, dataURL, body)
 
-		_, wasRefused := refused.Load(r.URL.Path)
-		if r.Method == http.MethodDelete && wasRefused {
-			dropped.Store(true)
-		}
-		return 0, ""
-	}
+	// The data service asks for the body once it has taken the upload.
+	patch := &SlowPut{conn: s.dial(t, dataURL)}
+	header := fmt.Sprintf("PATCH %s HTTP/1.1\r\nHost: store\r\nExpect: 100-continue\r\nContent-Length: %d\r\n\r\n",
+		strings.TrimPrefix(upload, dataURL), len(body))
+	patch.Write(t, []byte(header))
+	got, err := patch.Answer(time.Minute)
+	require.NoError(t, err)
+	RequireStatus(t, http.StatusContinue, got, "the header of a PATCH")
 
-	s = s.Another(t, func(cfg *cluster.Config) {
-		cfg.TLS = nil // the proxies speak plain HTTP
-		for _, address := range cfg.DataServices {
-			proxyURL, setFault := s.Gates.HTTP(t, "http://"+address)
-			setFault(refusePatch)
-			cfg.Advertise = append(cfg.Advertise, strings.TrimPrefix(proxyURL, "http://"))
-		}
-	})
+	got = s.SendWith(t, http.MethodPut, upload, nil, nil)
+	RequireError(t, http.StatusNotFound, got, "a commit during a PATCH")
 
-	// Repeat the PUT, because on a busy machine the API service may give up on its DELETE.
-	Eventually(t, 3*recoveryTimeout, func() error {
-		got := s.Send(t, http.MethodPut, ObjectURL(s.API[0], NewName()), NewBody(1000))
-		RequireError(t, http.StatusServiceUnavailable, got, "a PUT whose upload is refused")
-		if !dropped.Load() {
-			return errors.New("the API service does not drop an upload whose PATCH was refused, so its file stays in temp/")
-		}
-		return nil
-	})
+	patch.Write(t, body)
+	got, err = patch.Answer(time.Minute)
+	require.NoError(t, err)
+	RequireStatus(t, http.StatusOK, got, "a PATCH during which a commit was refused")
+
+	got = s.SendWith(t, http.MethodPut, upload, nil, nil)
+	RequireStatus(t, http.StatusOK, got, "the commit after the PATCH")
+}
+
+// commitChecksOldFile commits a blob that the data service has already. The old file must stay while
+// it is intact, and go to quarantine/ once it is corrupt.
+func commitChecksOldFile(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+	p := s.Cluster.Data[0]
+	body := NewBody(1000)
+	other := NewBody(1000)
+	name := hash.Of(body).Hex()
+	file := s.PathOf(p.Root, name)
+	s.uploadTo(t, p, name, body)
+
+	s.uploadTo(t, p, name, other)
+	requireFile(t, file, body)
+	require.NoFileExists(t, s.QuarantineOf(t, file), "a commit quarantines an intact file")
+
+	require.NoError(t, os.WriteFile(file, other, 0o644))
+	s.uploadTo(t, p, name, body)
+	requireFile(t, file, body)
+	requireFile(t, s.QuarantineOf(t, file), other)
+}
+
+// uploadTo stores a file on a data service, without an API service.
+func (s *Store) uploadTo(t *testing.T, p *cluster.Process, name string, file []byte) {
+	t.Helper()
+	got := s.deliver(t, p, delivery{route: "temp"}, name, file)
+	RequireStatus(t, http.StatusOK, got, "an upload to a data service")
 }
 
 // beginTempUpload announces body to a data service, and returns the URL of the new upload.

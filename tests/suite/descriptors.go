@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/tools/ci"
 	"gostore/tools/cluster"
+	"gostore/tools/locale"
 )
 
 // outOfDescriptors sends an object to a data service that already stores it. The service runs out of file descriptors
@@ -32,7 +32,7 @@ func outOfDescriptors(t *testing.T, s *Store) {
 	require.Equal(t, http.StatusOK, begun.Status, "%s", begun.Body)
 	upload := holder.URL() + "/temp/" + strings.TrimSpace(string(begun.Body))
 	require.Equal(t, http.StatusOK, s.Send(t, http.MethodPatch, upload, content).Status)
-	restore := limitDescriptors(t, holder)
+	restore := s.limitDescriptors(t, holder)
 	// These requests reuse the open connection, because the data service cannot accept another one.
 	unknown := []Answer{s.SendWith(t, http.MethodPut, upload, nil, nil)}
 	switch {
@@ -45,7 +45,7 @@ func outOfDescriptors(t *testing.T, s *Store) {
 	restore()
 
 	require.FileExists(t, file)
-	require.NoFileExists(t, filepath.Join(holder.Root, "quarantine", filepath.Base(file)))
+	require.NoFileExists(t, s.QuarantineOf(t, file))
 	require.Equal(t, before, s.countsOf(t, []*cluster.Process{holder})[corrupt])
 	require.Error(t, hasLine(holder, "corrupt", filepath.Base(file)), "no corruption is reported")
 	for _, got := range unknown {
@@ -55,12 +55,13 @@ func outOfDescriptors(t *testing.T, s *Store) {
 }
 
 // limitDescriptors keeps a process from opening files and connections until restore is called.
-func limitDescriptors(t *testing.T, p *cluster.Process) (restore func()) {
+func (s *Store) limitDescriptors(t *testing.T, p *cluster.Process) (restore func()) {
 	t.Helper()
 	limit := func(arguments ...string) string {
 		out, err := exec.Command("prlimit", append(arguments, "--pid", strconv.Itoa(p.PID()))...).CombinedOutput()
 		if err != nil {
-			ci.Missing(t, "not tested: a limit of file descriptors needs prlimit: %v: %s", err, out)
+			t.Logf("prlimit: %v: %s", err, out)
+			s.Missing(t, locale.Say("needs prlimit", "需要 prlimit"))
 		}
 		return strings.TrimSpace(string(out))
 	}

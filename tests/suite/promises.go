@@ -186,13 +186,13 @@ func promises() map[int][]promise {
 				en: "Nothing is stored before it is verified, or acknowledged before it is stored.",
 				zh: "内容先校验再存储，存好了才确认。",
 				tests: []string{
-					"WrongBody", "UploadInTwoPhases", "RefusedUploadIsDropped", "FailedCommit", "APIServiceKilledInMidPut",
+					"WrongBody", "UploadInTwoPhases", "UploadsFail", "FailedCommit", "APIServiceKilledInMidPut",
 				},
 			},
 			{
 				en:    "Equal content is stored once.",
 				zh:    "相同的内容只存一份。",
-				tests: []string{"EqualContentIsStoredOnce", "EqualContentMeets", "EqualContentAtOnce"},
+				tests: []string{"EqualContentIsStoredOnce", "StoredContentIsFound", "EqualContentMeets", "EqualContentAtOnce"},
 			},
 			{
 				en:    "A hash alone does not get a client the bytes.",
@@ -203,6 +203,11 @@ func promises() map[int][]promise {
 				en:    "A corrupt file is never downloaded in full, and a PUT replaces it.",
 				zh:    "损坏的文件不会被完整下载，再 PUT 一次就能替换它。",
 				tests: []string{"CorruptFile", "UnreadableFiles", "PutRepairsCorruptFile"},
+			},
+			{
+				en:    "An intact file stays, even if a request for it fails.",
+				zh:    "完好的文件不会被隔离，即使读它的请求失败了。",
+				tests: []string{"CommitChecksOldFile", "DownloadsFail", "OutOfDescriptors"},
 			},
 			{
 				en:    "Blobs spread over all data services, and are found by their hash.",
@@ -224,14 +229,20 @@ func promises() map[int][]promise {
 			{
 				en:    "A PUT may lose one shard, which is repaired later, but not two.",
 				zh:    "PUT 途中可以丢一个分片，之后会补上，丢两个就不行了。",
-				tests: []string{"DataServicesKilledInMidPut", "FailedCommit"},
+				tests: []string{"DataServicesKilledInMidPut", "FailedCommit", "ShardUploadsFail"},
 			},
 			{
-				en: "A GET survives damaged shards, and repairs them.",
-				zh: "分片损坏时 GET 照样成功，还会修复它们。",
+				en: "A GET survives two missing or corrupt blocks in each stripe, and starts a repair.",
+				zh: "每个条带缺失或损坏两个块，GET 照样成功，还会发起修复。",
 				tests: []string{
-					"TwoShardsMissing", "DamagedShards", "SpreadAgain", "DamageIsLogged", "HangingShards", "MismatchedShard",
+					"TwoShardsMissing", "DamagedShards", "CorruptionInDifferentStripes", "UnreadableShards",
+					"ShardDownloadsFail", "EmptyDisksAreFilled", "SpreadAgain", "DamageIsLogged",
 				},
+			},
+			{
+				en:    "A shard with valid checksums but wrong bytes is found and replaced.",
+				zh:    "校验和正确、内容却不对的分片，也会被发现并替换。",
+				tests: []string{"MismatchedShard", "TwoMismatchedShards"},
 			},
 			{
 				en: "A PUT of the same content repairs its shards.",
@@ -241,9 +252,11 @@ func promises() map[int][]promise {
 				},
 			},
 			{
-				en:    "With too much damage, a GET fails instead of returning wrong bytes.",
-				zh:    "损坏太多时，GET 宁可失败，也不返回错误的内容。",
-				tests: []string{"ThreeShardsMissing", "ThreeShardsCorrupt", "MismatchedShardIsNotMultiplied"},
+				en: "With too much damage, a GET fails instead of returning wrong bytes.",
+				zh: "损坏太多时，GET 宁可失败，也不返回错误的内容。",
+				tests: []string{
+					"ThreeShardsMissing", "ThreeShardsCorrupt", "ShardsEndInMidGet", "MismatchedShardIsNotMultiplied",
+				},
 			},
 		},
 		6: {

@@ -88,17 +88,33 @@ func putRepairs(t *testing.T, s *Store) {
 	body := NewBody(Stripe + 1)
 	_, files, contents := s.PutShards(t, body)
 
-	for _, file := range files[:3] {
-		require.NoError(t, os.Remove(file))
-		// A data service notices the loss when it is asked for the file.
-		for _, p := range s.Cluster.Data {
-			s.Send(t, http.MethodGet, p.URL()+"/objects/"+filepath.Base(file), nil)
-		}
-	}
+	s.loseShards(t, files[:3])
 	s.RequireLocated(t, body, 3)
 
 	s.Put(t, NewName(), body)
 	s.RequireShards(t, body, contents)
+}
+
+// loseShards deletes shard files, so that their data services no longer report them.
+func (s *Store) loseShards(t *testing.T, files []string) {
+	t.Helper()
+	for _, file := range files {
+		require.NoError(t, os.Remove(file))
+
+		// A data service notices the loss when it is asked for the file.
+		s.Send(t, http.MethodGet, s.OwnerOf(t, file).URL()+"/objects/"+filepath.Base(file), nil)
+	}
+}
+
+// emptyDisksAreFilled loses both parity shards, as if two disks had been replaced. A GET needs
+// neither and meets no damage, but it must start their repair.
+func emptyDisksAreFilled(t *testing.T, s *Store) {
+	s.NeedProcesses(t)
+	body := NewBody(Wide)
+	name, files, contents := s.PutShards(t, body)
+
+	s.loseShards(t, files[DataShards:])
+	s.RequireRepaired(t, name, body, contents)
 }
 
 // putRepairsCorruptShards corrupts more shards than parity can restore. A PUT of the same body must

@@ -103,6 +103,25 @@ func (s *Store) ShardFiles(body []byte) [Shards]string {
 	return files
 }
 
+// CheckPlacement returns nil if body has n shard files, and no data service has more than two.
+func (s *Store) CheckPlacement(t *testing.T, body []byte, n int) error {
+	t.Helper()
+	files := s.contentFiles(t, body)
+	if len(files) != n {
+		return fmt.Errorf("an object has %d shard files instead of %d", len(files), n)
+	}
+
+	numShards := map[string]int{} // by data service
+	for _, file := range files {
+		owner := s.OwnerOf(t, file).Name
+		numShards[owner]++
+		if numShards[owner] > 2 {
+			return fmt.Errorf("three shards of an object are on %s", owner)
+		}
+	}
+	return nil
+}
+
 // CheckShards returns nil if all shards of an object are on disk, equal want, and can be located.
 func (s *Store) CheckShards(ctx context.Context, body []byte, want [Shards][]byte) error {
 	if err := s.checkShardFiles(body, want); err != nil {

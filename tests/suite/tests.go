@@ -251,13 +251,16 @@ func contentTests() []Test {
 		{"WrongBodyOfStoredContent", verifying(), wrongBodyOfStoredContent, Shared},
 		{"StoredContentMustBeSentAgain", verifying(), storedContentMustBeSentAgain, Shared},
 		{"EqualContentIsStoredOnce", storedOnce(), equalContentIsStoredOnce, Shared},
+		{"StoredContentIsFound", storedOnce(), storedContentIsFound, Shared},
 		{"EqualContentMeets", storedOnce(), equalContentMeets, Shared},
 		{"EqualContentAtOnce", verifying(), equalContentAtOnce, Shared},
 		{"UnreadableFiles", verifying(), unreadableFiles, Shared},
 		{"PutRepairsCorruptFile", storedOnce(), putRepairsCorruptFile, Shared},
 		{"CorruptFile", quarantine(), corruptFile, Shared},
 		{"UploadInTwoPhases", twoPhases(), uploadInTwoPhases, Shared},
-		{"RefusedUploadIsDropped", twoPhases(), refusedUploadIsDropped, OwnStore},
+		{"CommitChecksOldFile", twoPhases(), commitChecksOldFile, Shared},
+		{"UploadsFail", twoPhases(), uploadsFail, OwnStore},
+		{"DownloadsFail", quarantine(), downloadsFail, OwnStore},
 	}
 }
 
@@ -269,6 +272,9 @@ func redundancyTests() []Test {
 		{"SizesAroundStripes", redundancy(), sizesAroundStripes, Shared},
 		{"PutRepairs", redundancy(), putRepairs, Shared},
 		{"PutRepairsCorruptShards", redundancy(), putRepairsCorruptShards, Shared},
+		{"EmptyDisksAreFilled", remembering(), emptyDisksAreFilled, Shared},
+		{"ShardUploadsFail", remembering(), shardUploadsFail, OwnStore},
+		{"ShardDownloadsFail", remembering(), shardDownloadsFail, OwnStore},
 		{"SpreadAgain", redundancy(), spreadAgain, OwnStore | Simulated},
 		{"SpreadUnread", remembering(), spreadUnread, OwnStore},
 	}

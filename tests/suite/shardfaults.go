@@ -1,0 +1,305 @@
+package suite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gostore/common/hash"
+	"gostore/tools/cluster"
+	"gostore/tools/gate"
+)
+
+// shardUploadsFail lets one, two or three data services fail at each step of a PUT.
+func shardUploadsFail(t *testing.T, given *Store) {
+	s := given.faulty(t, given.Servers)
+	s.AwaitSix(t)
+
+	s.requireSpreadWithoutGet(t)
+	s.requireRefusalBeforeBody(t)
+
+	for _, failure := range putFailures() {
+		// Repeat with another body, because on a busy machine one more data service may time out.
+		Eventually(t, 3*recoveryTimeout, func() error { return s.checkPut(t, failure) })
+	}
+}
+
+// putFailure is a step of a PUT at which some data services fail, and the result that it must have.
+type putFailure struct {
+	step     dataRequest
+	statuses map[int]int // the response of each, by the shard that it should get
+
+	wantStatus int
+	wantShards int
+}
+
+// putFailures returns the table "Who dies when, in a PUT" of walkthrough 5, and the cases of full disks.
+func putFailures() []putFailure {
+	const (
+		dead    = gate.HangUp
+		full    = http.StatusInsufficientStorage
+		ok      = http.StatusOK
+		refused = http.StatusServiceUnavailable
+	)
+	return []putFailure{
+		{uploadBegin, map[int]int{0: dead}, ok, 6},
+		{uploadBegin, map[int]int{0: dead, 1: dead}, ok, 6},
+		{uploadBegin, map[int]int{4: full, 5: dead}, ok, 6},
+		{uploadBegin, map[int]int{1: dead, 3: dead, 5: dead}, refused, 0},
+		{uploadBegin, map[int]int{0: full, 2: full, 4: full}, full, 0},
+
+		{uploadSend, map[int]int{0: dead}, ok, 5},
+		{uploadSend, map[int]int{5: full}, ok, 5},
+		{uploadSend, map[int]int{4: dead, 5: dead}, refused, 0},
+		{uploadSend, map[int]int{0: full, 3: dead}, refused, 0},
+		{uploadSend, map[int]int{0: dead, 1: dead, 2: dead}, refused, 0},
+
+		{uploadCommit, map[int]int{2: dead}, ok, 5},
+		{uploadCommit, map[int]int{1: dead, 4: dead}, refused, 4},
+		{uploadCommit, map[int]int{3: dead, 4: dead, 5: dead}, refused, 3},
+	}
+}
+
+// checkPut puts a new object, and returns nil if the status and the files are as failure says.
+func (s *faultyStore) checkPut(t *testing.T, failure putFailure) error {
+	t.Helper()
+	name := NewName()
+	body := NewBody(Wide)
+	holders := s.plannedHolders(t, body)
+
+	statuses := map[*cluster.Process]int{}
+	for shard, status := range failure.statuses {
+		statuses[holders[shard]] = status
+	}
+	s.set(failSome(failure.step, statuses))
+
+	shards := slices.Sorted(maps.Keys(failure.statuses))
+	what := fmt.Sprintf("a PUT in which the data services of the shards %v fail at %s", shards, failure.step)
+	got, left := s.putAndList(t, name, body)
+	if got.Status != failure.wantStatus {
+		return fmt.Errorf("%s gets %d instead of %d: %s", what, got.Status, failure.wantStatus, got.Excerpt())
+	}
+	if err := s.CheckPlacement(t, body, failure.wantShards); err != nil {
+		return fmt.Errorf("after %s, %w", what, err)
+	}
+
+	if got.Status == http.StatusOK {
+		s.RequireObject(t, name, body)
+	} else {
+		RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET after", what)
+	}
+	return checkDropped(what, left)
+}
+
+// plannedHolders returns the data service that a PUT of body asks first, for each shard. It sends a PUT
+// that all of them refuse.
+func (s *faultyStore) plannedHolders(t *testing.T, body []byte) [Shards]*cluster.Process {
+	t.Helper()
+	var first [Shards]atomic.Pointer[cluster.Process]
+	s.set(func(p *cluster.Process, r *http.Request) (int, string) {
+		shard, isOfBody := shardIn(r, body)
+		if !isOfBody || !uploadBegin.matches(r) {
+			return 0, ""
+		}
+
+		first[shard].CompareAndSwap(nil, p)
+		return http.StatusServiceUnavailable, refusedByTest
+	})
+
+	got := s.Send(t, http.MethodPut, ObjectURL(s.API[0], NewName()), body)
+	RequireError(t, http.StatusServiceUnavailable, got, "a PUT that all data services refuse")
+
+	var holders [Shards]*cluster.Process
+	for shard := range holders {
+		holders[shard] = first[shard].Load()
+	}
+	return holders
+}
+
+// shardIn returns the shard of body that the path of a request names, if any.
+func shardIn(r *http.Request, body []byte) (shard int, found bool) {
+	number, found := strings.CutPrefix(path.Base(r.URL.Path), hash.Of(body).Hex()+".")
+	if !found {
+		return 0, false
+	}
+
+	shard, err := strconv.Atoi(number)
+	return shard, err == nil
+}
+
+// failTwo returns a fault in which two data services accept no upload.
+func failTwo(one, other *cluster.Process, status int) dataFault {
+	return failSome(uploadBegin, map[*cluster.Process]int{one: status, other: status})
+}
+
+// requireSpreadWithoutGet stores six shards on four data services. The other two come back only after
+// a first attempt to spread them. Each must get a shard, although no client reads the object.
+func (s *faultyStore) requireSpreadWithoutGet(t *testing.T) {
+	body := NewBody(Wide)
+	twoAreDead := failTwo(s.Cluster.Data[0], s.Cluster.Data[1], gate.HangUp)
+	s.set(twoAreDead)
+	Eventually(t, 3*recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], NewName(), body) })
+
+	var wasRefused atomic.Bool
+	s.set(func(p *cluster.Process, r *http.Request) (int, string) {
+		status, answer := twoAreDead(p, r)
+		if _, isOfBody := shardIn(r, body); isOfBody && status != 0 {
+			wasRefused.Store(true)
+		}
+		return status, answer
+	})
+	Eventually(t, RepairTimeout, func() error {
+		if !wasRefused.Load() {
+			return errors.New("the API service does not try to spread six shards that are on four data services")
+		}
+		return nil
+	})
+
+	s.heal()
+	Eventually(t, RepairTimeout, func() error { return s.checkOnSixServices(t.Context(), body) })
+}
+
+// requireRefusalBeforeBody sends only the header of a PUT that no data service accepts.
+func (s *faultyStore) requireRefusalBeforeBody(t *testing.T) {
+	if compressing().has(s.chapter) {
+		return // it reads the start of the body to choose an encoding
+	}
+
+	s.failAll(uploadBegin, gate.HangUp)
+	body := NewBody(Stripe) // net/http would wait for a body below 256 KiB before it responds
+	put := s.BeginPut(t, s.API[0], NewName(), body, 0)
+
+	got, err := put.Answer(time.Minute)
+	require.NoError(t, err, "a PUT that cannot succeed waits for its body")
+	RequireError(t, http.StatusServiceUnavailable, got, "a PUT that cannot succeed, and has sent no body")
+}
+
+// shardDownloadsFail lets data services die or hang during a GET, and during the repair that follows.
+func shardDownloadsFail(t *testing.T, given *Store) {
+	s := given.faulty(t, given.Servers)
+	s.AwaitSix(t)
+
+	s.requireRepairOnFourDisks(t)
+	s.requireGetBeforeRepair(t)
+	s.requireReadAroundDeaths(t)
+	s.requireReadAroundHangs(t)
+}
+
+// putApart ends the fault, and puts a new object of this size whose shards are on six data services.
+func (s *faultyStore) putApart(t *testing.T, size int) (name string, body []byte) {
+	t.Helper()
+	s.heal()
+	Eventually(t, 3*recoveryTimeout, func() error {
+		name = NewName()
+		body = NewBody(size)
+		s.Put(t, name, body)
+		return s.checkOnSixServices(t.Context(), body)
+	})
+	return name, body
+}
+
+// requireRepairOnFourDisks corrupts a shard while two other disks are full. The repair must replace it.
+// It must not put the lost shard of a full disk next to another one.
+func (s *faultyStore) requireRepairOnFourDisks(t *testing.T) {
+	name, body := s.putApart(t, Wide)
+	files := s.ShardFiles(body)
+	intact, err := os.ReadFile(files[0])
+	require.NoError(t, err)
+
+	s.set(failTwo(s.OwnerOf(t, files[4]), s.OwnerOf(t, files[5]), http.StatusInsufficientStorage))
+	flip(t, files[0], 100)
+	require.NoError(t, os.Remove(files[5]))
+
+	Eventually(t, RepairTimeout, func() error { // a GET skips the shard if its data service is slow
+		s.RequireObject(t, name, body)
+		return hasLine(s.Cluster.API[0], "msg=repaired", "hash="+hash.Of(body).Hex())
+	})
+	requireFile(t, files[0], intact)
+	require.Empty(t, s.ShardFiles(body)[5], "a repair gives a data service a second shard")
+}
+
+// requireGetBeforeRepair holds back the uploads of a repair until the GET that starts it has ended. If
+// the GET waited, they would time out, and the shard would stay corrupt.
+func (s *faultyStore) requireGetBeforeRepair(t *testing.T) {
+	// Repeat with another body, because a GET skips the shard if its data service is slow.
+	Eventually(t, RepairTimeout, func() error {
+		s.heal()
+		body := NewBody(Wide)
+		name, files, contents := s.PutShards(t, body)
+		flip(t, files[0], 100)
+
+		duringGet, endGet := context.WithCancel(t.Context())
+		defer endGet()
+		s.set(func(_ *cluster.Process, r *http.Request) (int, string) {
+			if uploadBegin.matches(r) {
+				<-duringGet.Done()
+			}
+			return 0, ""
+		})
+		s.RequireObject(t, name, body)
+		endGet()
+
+		return poll(rereadAfter, func() error { return s.checkShardFiles(body, contents) })
+	})
+}
+
+// failDownloads returns a fault in which respond gives the status for each download of a shard of body.
+func failDownloads(body []byte, respond func(ctx context.Context, shard int) (status int)) dataFault {
+	return func(_ *cluster.Process, r *http.Request) (int, string) {
+		shard, isOfBody := shardIn(r, body)
+		if !isOfBody || !fileDownload.matches(r) {
+			return 0, ""
+		}
+		return respond(r.Context(), shard), refusedByTest
+	}
+}
+
+// requireReadAroundDeaths lets data services die after they have reported their shards. A GET must
+// survive two, and get 503 with three.
+func (s *faultyStore) requireReadAroundDeaths(t *testing.T) {
+	name, body := s.putApart(t, Wide)
+	kill := func(shards ...int) {
+		s.set(failDownloads(body, func(_ context.Context, shard int) int {
+			if slices.Contains(shards, shard) {
+				return gate.HangUp
+			}
+			return 0
+		}))
+	}
+
+	kill(0, 4) // the first replacement fails too
+	s.RequireObject(t, name, body)
+
+	kill(0, 3, 5)
+	RequireError(t, http.StatusServiceUnavailable, s.Get(t, name), "a GET in which three data services die")
+}
+
+// requireReadAroundHangs lets the downloads of two shards hang, and delays a third beyond the reader's
+// first timeout. The GET must use both parity shards, and give the third a second chance.
+func (s *faultyStore) requireReadAroundHangs(t *testing.T) {
+	name, body := s.putApart(t, Stripe+1000)
+	delays := [Shards]time.Duration{time.Second, time.Hour, time.Hour}
+	s.set(failDownloads(body, func(ctx context.Context, shard int) int {
+		select {
+		case <-time.After(delays[shard]):
+			return 0
+		case <-ctx.Done(): // the API service has given up
+			return gate.HangUp
+		}
+	}))
+
+	err := s.TryGet(t.Context(), s.API[0], name, body)
+	require.NoError(t, err, "a GET fails although only two shards hang, and a third is slow")
+}
