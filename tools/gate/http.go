@@ -75,7 +75,13 @@ func (f Factory) NewProxy(target *url.URL) *httputil.ReverseProxy {
 	}
 
 	transport := &http.Transport{DialContext: f.Network.Dial, IdleConnTimeout: idleTimeout}
-	return &httputil.ReverseProxy{Rewrite: rewrite, Transport: transport}
+	return &httputil.ReverseProxy{Rewrite: rewrite, Transport: transport, ErrorHandler: sendBadGateway}
+}
+
+// sendBadGateway tells the client why the server has not responded. By default a proxy would log
+// that between the results of the tests, even if the client has only canceled its request.
+func sendBadGateway(w http.ResponseWriter, _ *http.Request, err error) {
+	http.Error(w, err.Error(), http.StatusBadGateway)
 }
 
 // bufferBody replaces the body of r with a copy in memory, and returns its bytes.
