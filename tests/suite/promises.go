@@ -186,8 +186,14 @@ func promises() map[int][]promise {
 				en: "Nothing is stored before it is verified, or acknowledged before it is stored.",
 				zh: "内容先校验再存储，存好了才确认。",
 				tests: []string{
-					"WrongBody", "UploadInTwoPhases", "UploadsFail", "FailedCommit", "APIServiceKilledInMidPut",
+					"WrongBody", "UploadInTwoPhases", "UploadsFail", "FailedCommit", "FailingFsyncOfDirectory",
+					"APIServiceKilledInMidPut",
 				},
+			},
+			{
+				en:    "If a data service is down or full, a new blob goes to the next one.",
+				zh:    "数据服务宕机或写满时，新内容交给下一个。",
+				tests: []string{"UploadsFail", "DataServiceKilled"},
 			},
 			{
 				en:    "Equal content is stored once.",
@@ -224,7 +230,7 @@ func promises() map[int][]promise {
 			{
 				en:    "Any two data services may be down, but not three.",
 				zh:    "任意两个数据服务宕机都没关系，三个就不行了。",
-				tests: []string{"TwoDataServicesDown", "ThreeDataServicesDown"},
+				tests: []string{"TwoDataServicesDown", "ThreeDataServicesDown", "DataServicesHang"},
 			},
 			{
 				en:    "A PUT may lose one shard, which is repaired later, but not two.",
@@ -250,6 +256,11 @@ func promises() map[int][]promise {
 				tests: []string{
 					"PutRepairs", "PutRepairsCorruptShards", "MismatchedShardIsFoundByPut", "ParityIsCheckedByPut",
 				},
+			},
+			{
+				en:    "A data service refuses a wrong shard, and keeps an intact one.",
+				zh:    "数据服务拒收错误的分片，保留完好的分片。",
+				tests: []string{"FilesOfOtherChapters", "OutOfDescriptors"},
 			},
 			{
 				en: "With too much damage, a GET fails instead of returning wrong bytes.",

@@ -18,7 +18,8 @@ import (
 // go on, so an API service cannot avoid them. Unlike after a kill, a retry meets the same fault.
 type faultyStore struct {
 	*Store
-	proxies []func(gate.Fault) // sets the fault of each data service
+	proxies []func(gate.Fault)              // sets the fault of each data service
+	gates   map[*cluster.Process]*gate.Gate // behind the proxies, to stall a response that has begun
 }
 
 // dataFault responds to a request in place of the data service p, like a gate.Fault.
@@ -27,16 +28,25 @@ type dataFault func(p *cluster.Process, r *http.Request) (status int, answer str
 // faulty starts another store, with a proxy in front of each data service. It uses these servers.
 func (s *Store) faulty(t *testing.T, servers stack.Servers) *faultyStore {
 	t.Helper()
-	f := &faultyStore{}
+	f := &faultyStore{gates: map[*cluster.Process]*gate.Gate{}}
+
+	var gates []*gate.Gate
 	f.Store = s.Another(t, func(cfg *cluster.Config) {
 		cfg.Servers = servers
 		cfg.TLS = nil // the proxies speak plain HTTP
 		for _, address := range cfg.DataServices {
-			proxyURL, set := s.Gates.HTTP(t, "http://"+address)
+			g := s.Gates.New(t, address)
+			gates = append(gates, g)
+
+			proxyURL, set := s.Gates.HTTP(t, "http://"+g.Address)
 			f.proxies = append(f.proxies, set)
 			cfg.Advertise = append(cfg.Advertise, strings.TrimPrefix(proxyURL, "http://"))
 		}
 	})
+
+	for i, p := range f.Cluster.Data {
+		f.gates[p] = gates[i]
+	}
 	return f
 }
 
@@ -75,6 +85,18 @@ func failSome(kind dataRequest, statuses map[*cluster.Process]int) dataFault {
 	}
 }
 
+// firstOf returns a fault in which the first of faults that does not let a request pass responds to it.
+func firstOf(faults []dataFault) dataFault {
+	return func(p *cluster.Process, r *http.Request) (int, string) {
+		for _, fault := range faults {
+			if status, answer := fault(p, r); status != 0 {
+				return status, answer
+			}
+		}
+		return 0, ""
+	}
+}
+
 // refusedByTest is the body of a proxy's error.
 const refusedByTest = "the test refuses this request"
 
@@ -85,9 +107,12 @@ const (
 	uploadBegin  dataRequest = "POST /temp/"
 	uploadSend   dataRequest = "PATCH /temp/"
 	uploadCommit dataRequest = "PUT /temp/"
+	uploadDrop   dataRequest = "DELETE /temp/"
 	fileDownload dataRequest = "GET /objects/"
 	fileCheck    dataRequest = "POST /objects/"
 )
+
+func (kind dataRequest) method() string { return strings.Fields(string(kind))[0] }
 
 func (kind dataRequest) matches(r *http.Request) bool {
 	return strings.HasPrefix(r.Method+" "+r.URL.Path, string(kind))

@@ -2,7 +2,6 @@ package suite
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,6 +27,7 @@ func shardUploadsFail(t *testing.T, given *Store) {
 	s := given.faulty(t, given.Servers)
 	s.AwaitSix(t)
 
+	s.requireQuorumOfServices(t)
 	s.requireSpreadWithoutGet(t)
 	s.requireRefusalBeforeBody(t)
 
@@ -144,31 +145,77 @@ func failTwo(one, other *cluster.Process, status int) dataFault {
 	return failSome(uploadBegin, map[*cluster.Process]int{one: status, other: status})
 }
 
-// requireSpreadWithoutGet stores six shards on four data services. The other two come back only after
-// a first attempt to spread them. Each must get a shard, although no client reads the object.
+// requireSpreadWithoutGet stores six shards on four data services. The fifth comes back at once, and
+// the sixth after two attempts to spread them. Each must get a shard, although no client reads the object.
 func (s *faultyStore) requireSpreadWithoutGet(t *testing.T) {
 	body := NewBody(Wide)
-	twoAreDead := failTwo(s.Cluster.Data[0], s.Cluster.Data[1], gate.HangUp)
-	s.set(twoAreDead)
+	fifth, sixth := s.Cluster.Data[0], s.Cluster.Data[1]
+	s.set(failTwo(fifth, sixth, gate.HangUp))
 	Eventually(t, 3*recoveryTimeout, func() error { return s.TryPut(t.Context(), s.API[0], NewName(), body) })
 
-	var wasRefused atomic.Bool
+	var attempts atomic.Int64
 	s.set(func(p *cluster.Process, r *http.Request) (int, string) {
-		status, answer := twoAreDead(p, r)
-		if _, isOfBody := shardIn(r, body); isOfBody && status != 0 {
-			wasRefused.Store(true)
+		_, isOfBody := shardIn(r, body)
+		if !isOfBody || p != sixth || !uploadBegin.matches(r) {
+			return 0, ""
 		}
-		return status, answer
+
+		attempts.Add(1)
+		return gate.HangUp, ""
 	})
 	Eventually(t, RepairTimeout, func() error {
-		if !wasRefused.Load() {
-			return errors.New("the API service does not try to spread six shards that are on four data services")
+		if n := attempts.Load(); n < 2 {
+			return fmt.Errorf("the API service gives up after %d attempts to spread an object over six data services", n)
 		}
 		return nil
 	})
 
 	s.heal()
 	Eventually(t, RepairTimeout, func() error { return s.checkOnSixServices(t.Context(), body) })
+}
+
+// requireQuorumOfServices sends six shards to four data services, and then loses one that has a single
+// shard. Five shards are left, but on only three disks, so the PUT must fail.
+func (s *faultyStore) requireQuorumOfServices(t *testing.T) {
+	for _, step := range []dataRequest{uploadSend, uploadCommit} {
+		name := NewName()
+		twoAreDead := failTwo(s.Cluster.Data[0], s.Cluster.Data[1], gate.HangUp)
+		s.set(firstOf([]dataFault{twoAreDead, failSingleShard(name, step)}))
+
+		body := NewBody(Wide)
+		header := http.Header{"Digest": {digest(body)}, "X-Request-Id": {name}}
+		got := s.SendWith(t, http.MethodPut, ObjectURL(s.API[0], name), header, body)
+		RequireError(t, http.StatusServiceUnavailable, got,
+			"a PUT that has five shards on three data services after its", step.method())
+		RequireError(t, http.StatusNotFound, s.Get(t, name), "the GET after a failed PUT")
+	}
+}
+
+// failSingleShard returns a fault for the PUT with this request ID. The first data service that reaches
+// step with only one upload fails there. A proxy sees a PATCH at its end, when all uploads have begun.
+func failSingleShard(requestID string, step dataRequest) dataFault {
+	var mu sync.Mutex
+	numUploads := map[*cluster.Process]int{}
+	hasFailed := false
+
+	return func(p *cluster.Process, r *http.Request) (int, string) {
+		if r.Header.Get("X-Request-Id") != requestID {
+			return 0, ""
+		}
+
+		mu.Lock()
+		defer mu.Unlock()
+
+		if uploadBegin.matches(r) {
+			numUploads[p]++
+		}
+		if hasFailed || numUploads[p] != 1 || !step.matches(r) {
+			return 0, ""
+		}
+
+		hasFailed = true
+		return gate.HangUp, ""
+	}
 }
 
 // requireRefusalBeforeBody sends only the header of a PUT that no data service accepts.
@@ -186,7 +233,7 @@ func (s *faultyStore) requireRefusalBeforeBody(t *testing.T) {
 	RequireError(t, http.StatusServiceUnavailable, got, "a PUT that cannot succeed, and has sent no body")
 }
 
-// shardDownloadsFail lets data services die or hang during a GET, and during the repair that follows.
+// shardDownloadsFail lets data services fail before and during a GET, and during the repair that follows.
 func shardDownloadsFail(t *testing.T, given *Store) {
 	s := given.faulty(t, given.Servers)
 	s.AwaitSix(t)
@@ -194,7 +241,11 @@ func shardDownloadsFail(t *testing.T, given *Store) {
 	s.requireRepairOnFourDisks(t)
 	s.requireGetBeforeRepair(t)
 	s.requireReadAroundDeaths(t)
-	s.requireReadAroundHangs(t)
+
+	// Repeat these, because on a busy machine a locate may time out once more, or a GET may miss the damage.
+	name, body := s.putApart(t, Wide)
+	Eventually(t, 3*recoveryTimeout, func() error { return s.checkSecondLocate(t, name, body) })
+	Eventually(t, RepairTimeout, func() error { return s.checkJustKilled(t) })
 }
 
 // putApart ends the fault, and puts a new object of this size whose shards are on six data services.
@@ -284,22 +335,4 @@ func (s *faultyStore) requireReadAroundDeaths(t *testing.T) {
 
 	kill(0, 3, 5)
 	RequireError(t, http.StatusServiceUnavailable, s.Get(t, name), "a GET in which three data services die")
-}
-
-// requireReadAroundHangs lets the downloads of two shards hang, and delays a third beyond the reader's
-// first timeout. The GET must use both parity shards, and give the third a second chance.
-func (s *faultyStore) requireReadAroundHangs(t *testing.T) {
-	name, body := s.putApart(t, Stripe+1000)
-	delays := [Shards]time.Duration{time.Second, time.Hour, time.Hour}
-	s.set(failDownloads(body, func(ctx context.Context, shard int) int {
-		select {
-		case <-time.After(delays[shard]):
-			return 0
-		case <-ctx.Done(): // the API service has given up
-			return gate.HangUp
-		}
-	}))
-
-	err := s.TryGet(t.Context(), s.API[0], name, body)
-	require.NoError(t, err, "a GET fails although only two shards hang, and a third is slow")
 }

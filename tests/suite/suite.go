@@ -205,7 +205,7 @@ func waitingTests() []string {
 		"OrphansGo", "LeasedContentStays", "ScanRepairs", "TinyObjectsTwoDown", "DataServiceKilled", "TwoDataServicesDown",
 		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
 		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost", "OnceGivesUp", "S3BodyPauses", "S3SlowReaders",
-		"S3FormPauses", "S3SlowLinkReaders", "UnexpectedOrphansStay",
+		"S3FormPauses", "S3SlowLinkReaders", "UnexpectedOrphansStay", "ShardDownloadsFail", "DataServicesHang",
 		"Hours", // the last one starts first
 	}
 }

@@ -275,6 +275,7 @@ func redundancyTests() []Test {
 		{"EmptyDisksAreFilled", remembering(), emptyDisksAreFilled, Shared},
 		{"ShardUploadsFail", remembering(), shardUploadsFail, OwnStore},
 		{"ShardDownloadsFail", remembering(), shardDownloadsFail, OwnStore},
+		{"DataServicesHang", remembering(), dataServicesHang, OwnStore},
 		{"SpreadAgain", redundancy(), spreadAgain, OwnStore | Simulated},
 		{"SpreadUnread", remembering(), spreadUnread, OwnStore},
 	}
