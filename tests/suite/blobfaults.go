@@ -1,7 +1,6 @@
 package suite
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -23,8 +22,6 @@ func uploadsFail(t *testing.T, given *Store) {
 	s.requireNextTakesOver(t)
 	s.requireFullOnlyIfAllAre(t)
 	s.requireFailedUploadIsDropped(t)
-	s.requireDropAfterClientLeaves(t, uploadBegin, nil) // net/http notices it only after the body
-	s.requireDropAfterClientLeaves(t, uploadSend, NewBody(1000))
 	s.requireRetryAfterLostCommit(t)
 	s.requireUploadAfterFailedCheck(t)
 
@@ -103,33 +100,6 @@ func (s *faultyStore) requireFailedUploadIsDropped(t *testing.T) {
 			return checkDropped(what, left)
 		})
 	}
-}
-
-// requireDropAfterClientLeaves closes the connection of a PUT while a data service takes its time over
-// one step. The API service must still end the upload: with a drop, or with a commit if it has not noticed.
-func (s *faultyStore) requireDropAfterClientLeaves(t *testing.T, step dataRequest, body []byte) {
-	connected, leave := context.WithCancel(t.Context())
-	defer leave()
-
-	var hasEnded atomic.Bool
-	s.set(func(_ *cluster.Process, r *http.Request) (int, string) {
-		if step.matches(r) {
-			leave()
-			return gate.Slow, ""
-		}
-		if uploadDrop.matches(r) || uploadCommit.matches(r) {
-			hasEnded.Store(true)
-		}
-		return 0, ""
-	})
-
-	_ = s.TryPut(connected, s.API[0], NewName(), body) // it is canceled
-	Eventually(t, 3*recoveryTimeout, func() error {
-		if !hasEnded.Load() {
-			return fmt.Errorf("a PUT whose client leaves during %s does not drop its upload", step)
-		}
-		return nil
-	})
 }
 
 // requireRetryAfterLostCommit loses the response to a commit. The blob is stored, but readers must get

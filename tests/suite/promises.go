@@ -208,7 +208,7 @@ func promises() map[int][]promise {
 			{
 				en:    "A corrupt file is never downloaded in full, and a PUT replaces it.",
 				zh:    "损坏的文件不会被完整下载，再 PUT 一次就能替换它。",
-				tests: []string{"CorruptFile", "UnreadableFiles", "PutRepairsCorruptFile"},
+				tests: []string{"CorruptFile", "UnreadableFiles", "PutRepairsCorruptFile", "CommitChecksOldFile"},
 			},
 			{
 				en:    "An intact file stays, even if a request for it fails.",
@@ -242,7 +242,7 @@ func promises() map[int][]promise {
 				zh: "每个条带缺失或损坏两个块，GET 照样成功，还会发起修复。",
 				tests: []string{
 					"TwoShardsMissing", "DamagedShards", "CorruptionInDifferentStripes", "UnreadableShards",
-					"ShardDownloadsFail", "EmptyDisksAreFilled", "SpreadAgain", "DamageIsLogged",
+					"ShardsEndInMidGet", "ShardDownloadsFail", "EmptyDisksAreFilled", "SpreadAgain", "DamageIsLogged",
 				},
 			},
 			{

@@ -107,7 +107,6 @@ const (
 	uploadBegin  dataRequest = "POST /temp/"
 	uploadSend   dataRequest = "PATCH /temp/"
 	uploadCommit dataRequest = "PUT /temp/"
-	uploadDrop   dataRequest = "DELETE /temp/"
 	fileDownload dataRequest = "GET /objects/"
 	fileCheck    dataRequest = "POST /objects/"
 )

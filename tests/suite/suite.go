@@ -196,7 +196,7 @@ func needing(needs Needs) func(Test) bool {
 	return func(test Test) bool { return test.Needs.has(needs) }
 }
 
-// waitingTests returns the tests that wait ten seconds or more for a timeout of the store.
+// waitingTests returns the tests that wait ten seconds or more, mostly for timeouts of the store.
 func waitingTests() []string {
 	return []string{
 		"ClientStalls", "ClientSendsSlowly", "ClientTakesSlowly", "WriterGivesUp", "ElasticsearchSilent", "Network",
@@ -205,7 +205,8 @@ func waitingTests() []string {
 		"OrphansGo", "LeasedContentStays", "ScanRepairs", "TinyObjectsTwoDown", "DataServiceKilled", "TwoDataServicesDown",
 		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
 		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost", "OnceGivesUp", "S3BodyPauses", "S3SlowReaders",
-		"S3FormPauses", "S3SlowLinkReaders", "UnexpectedOrphansStay", "ShardDownloadsFail", "DataServicesHang",
+		"S3FormPauses", "S3SlowLinkReaders", "UnexpectedOrphansStay",
+		"DataServicesKilledInMidPut", "ShardDownloadsFail", "DataServicesHang",
 		"Hours", // the last one starts first
 	}
 }
