@@ -94,7 +94,7 @@ func putOneMore(t *testing.T, s *suite.Store, bodies map[string][]byte) {
 // threeDataServicesDown kills three of six data services. Reads and writes must fail with one clear
 // line and without a wrong byte, until one of them is back.
 func threeDataServicesDown(t *testing.T, s *suite.Store) {
-	s.AwaitSix(t)
+	apartName, apartBody := s.PutApart(t, suite.Wide)
 	bodies := putMany(t, s)
 	for _, i := range []int{0, 2, 5} {
 		s.Cluster.Data[i].Kill()
@@ -113,9 +113,10 @@ func threeDataServicesDown(t *testing.T, s *suite.Store) {
 	}
 	suite.RequireError(t, http.StatusNotFound, s.Get(t, refusedName), "the GET after a refused PUT")
 
+	// The other objects may have only five shards, and then need more than four data services.
 	require.NoError(t, s.Cluster.Data[0].Start())
 	suite.AwaitHealthy(t, s.Cluster.Data[0])
-	suite.Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, bodies) })
+	suite.Eventually(t, recoveryTimeout, func() error { return s.TryGet(t.Context(), s.API[0], apartName, apartBody) })
 
 	require.NoError(t, resumeAll(s))
 	suite.Eventually(t, recoveryTimeout, func() error { return s.GetAll(t, bodies) })

@@ -21,8 +21,8 @@ func dataServicesHang(t *testing.T, given *Store) {
 	s := given.faulty(t, given.Servers)
 	s.requireReadAroundStalls(t)
 
-	readableName, readable := s.putApart(t, Stripe+1000)
-	unreadableName, unreadable := s.putApart(t, Wide)
+	readableName, readable := s.PutApart(t, Stripe+1000)
+	unreadableName, unreadable := s.PutApart(t, Wide)
 
 	// An API service remembers who was slow, so the GETs use another one than the PUTs.
 	api := s.API[1]
@@ -57,7 +57,7 @@ func dataServicesHang(t *testing.T, given *Store) {
 // requireReadAroundStalls stalls the downloads of two shards in the second stripe. Parity must take over.
 func (s *faultyStore) requireReadAroundStalls(t *testing.T) {
 	const blockSize = Stripe / DataShards
-	name, body := s.putApart(t, 3*Stripe)
+	name, body := s.PutApart(t, 3*Stripe)
 	files := s.ShardFiles(body)
 
 	for _, file := range files[1:3] {

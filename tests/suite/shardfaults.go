@@ -236,35 +236,22 @@ func (s *faultyStore) requireRefusalBeforeBody(t *testing.T) {
 // shardDownloadsFail lets data services fail before and during a GET, and during the repair that follows.
 func shardDownloadsFail(t *testing.T, given *Store) {
 	s := given.faulty(t, given.Servers)
-	s.AwaitSix(t)
 
 	s.requireRepairOnFourDisks(t)
 	s.requireGetBeforeRepair(t)
 	s.requireReadAroundDeaths(t)
+	s.heal()
 
 	// Repeat these, because on a busy machine a locate may time out once more, or a GET may miss the damage.
-	name, body := s.putApart(t, Wide)
+	name, body := s.PutApart(t, Wide)
 	Eventually(t, 3*recoveryTimeout, func() error { return s.checkSecondLocate(t, name, body) })
 	Eventually(t, RepairTimeout, func() error { return s.checkJustKilled(t) })
-}
-
-// putApart ends the fault, and puts a new object of this size whose shards are on six data services.
-func (s *faultyStore) putApart(t *testing.T, size int) (name string, body []byte) {
-	t.Helper()
-	s.heal()
-	Eventually(t, 3*recoveryTimeout, func() error {
-		name = NewName()
-		body = NewBody(size)
-		s.Put(t, name, body)
-		return s.checkOnSixServices(t.Context(), body)
-	})
-	return name, body
 }
 
 // requireRepairOnFourDisks corrupts a shard while two other disks are full. The repair must replace it.
 // It must not put the lost shard of a full disk next to another one.
 func (s *faultyStore) requireRepairOnFourDisks(t *testing.T) {
-	name, body := s.putApart(t, Wide)
+	name, body := s.PutApart(t, Wide)
 	files := s.ShardFiles(body)
 	intact, err := os.ReadFile(files[0])
 	require.NoError(t, err)
@@ -320,7 +307,8 @@ func failDownloads(body []byte, respond func(ctx context.Context, shard int) (st
 // requireReadAroundDeaths lets data services die after they have reported their shards. A GET must
 // survive two, and get 503 with three.
 func (s *faultyStore) requireReadAroundDeaths(t *testing.T) {
-	name, body := s.putApart(t, Wide)
+	s.heal()
+	name, body := s.PutApart(t, Wide)
 	kill := func(shards ...int) {
 		s.set(failDownloads(body, func(_ context.Context, shard int) int {
 			if slices.Contains(shards, shard) {

@@ -330,13 +330,21 @@ func (s *Store) RequireLocated(t *testing.T, body []byte, n int) map[string]stri
 // service gets no shards before its first heartbeat.
 func (s *Store) AwaitSix(t *testing.T) {
 	t.Helper()
+	s.PutApart(t, Wide)
+}
+
+// PutApart puts new objects of this size until one has its shards on six data services, and returns it.
+func (s *Store) PutApart(t *testing.T, size int) (name string, body []byte) {
+	t.Helper()
 	Eventually(t, 2*recoveryTimeout, func() error {
-		body := NewBody(Wide)
-		if err := s.TryPut(t.Context(), s.API[0], NewName(), body); err != nil {
+		name = NewName()
+		body = NewBody(size)
+		if err := s.TryPut(t.Context(), s.API[0], name, body); err != nil {
 			return err
 		}
 		return s.checkOnSixServices(t.Context(), body)
 	})
+	return name, body
 }
 
 // checkOnSixServices returns nil if the shards of body are located on six different data services.

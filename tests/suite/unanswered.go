@@ -44,8 +44,8 @@ func (s *Store) checkSecondLocate(t *testing.T, name string, body []byte) error 
 // checkJustKilled kills a data service, which then counts as alive for some seconds. It returns nil if
 // a PUT succeeds in that time, and if two repairs need no further request: that of a corrupt shard
 // once the data service counts as dead, and that of the new object once it is back.
-func (s *faultyStore) checkJustKilled(t *testing.T) error {
-	name, body := s.putApart(t, Wide)
+func (s *Store) checkJustKilled(t *testing.T) error {
+	name, body := s.PutApart(t, Wide)
 	files := s.ShardFiles(body)
 	victim := s.OwnerOf(t, files[Shards-1])
 	flip(t, files[0], 100)
