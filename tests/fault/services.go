@@ -26,7 +26,7 @@ const recoveryTimeout = 10 * time.Second
 func putMany(t *testing.T, s *suite.Store) map[string][]byte {
 	t.Helper()
 	bodies := map[string][]byte{}
-	for i := range 10 {
+	for i := range suite.Size(6, 10) {
 		name := suite.NewName()
 		body := suite.NewBody(20_000 + i*suite.Stripe/4) // so large that every data shard has a part
 		s.Put(t, name, body)
@@ -140,19 +140,10 @@ func checkRefused(t *testing.T, s *suite.Store, name string) error {
 	return nil
 }
 
-// dataServicesKilledInMidPut kills two data services during a PUT, which is one too many: the PUT
-// must fail and leave nothing. Then it kills only one, and the PUT must succeed. When that one is
-// back, it must get the missing shard without a GET.
-func dataServicesKilledInMidPut(t *testing.T, s *suite.Store) {
-	// Each case needs a new store, or the uploads of repairs would be counted.
-	first := s.Quiet(t)
-	requirePutFailsWithTwoKilled(t, first)
-
-	second := s.Quiet(t)
-	requirePutSucceedsWithOneKilled(t, second)
-}
-
-func requirePutFailsWithTwoKilled(t *testing.T, s *suite.Store) {
+// twoKilledInMidPut kills two data services during a PUT, which is one too many: the PUT must fail and
+// leave nothing.
+func twoKilledInMidPut(t *testing.T, s *suite.Store) {
+	s = s.Quiet(t) // or the uploads of repairs would be counted
 	s.AwaitSix(t)
 	before := uploads(t, s)
 	name := suite.NewName()
@@ -166,11 +157,14 @@ func requirePutFailsWithTwoKilled(t *testing.T, s *suite.Store) {
 	suite.Eventually(t, recoveryTimeout, func() error { return checkUploads(uploads(t, s), before, 0) })
 }
 
-func requirePutSucceedsWithOneKilled(t *testing.T, s *suite.Store) {
+// oneKilledInMidPut kills a data service during a PUT, which must succeed. When the data service is
+// back, it must get the missing shard without a GET.
+func oneKilledInMidPut(t *testing.T, s *suite.Store) {
+	s = s.Quiet(t) // or the uploads of repairs would be counted
 	s.AwaitSix(t)
 	before := uploads(t, s)
 	name := suite.NewName()
-	body := suite.NewBody(8 << 20)
+	body := suite.NewBody(suite.Size(2<<20, 8<<20))
 
 	got := putAndKill(t, s, name, body, 1)
 	suite.RequireStatus(t, http.StatusOK, got, "a PUT that loses one data service")

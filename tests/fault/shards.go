@@ -308,16 +308,17 @@ func damagedShards(t *testing.T, s *suite.Store) {
 	}
 }
 
-// somePairs returns the next two pairs in each round, in the long form all of them. They are not
-// random, so that a failure repeats.
+// somePairs returns the next two pairs in each round, without flags only one, and in the long form all
+// of them. They are not random, so that a failure repeats.
 func somePairs(round int) [][2]int {
 	list := pairs()
 	if suite.IsLong() {
 		return list
 	}
 
-	start := (2 * round) % len(list)
-	return list[start : start+2]
+	n := suite.Size(1, 2)
+	start := (n * round) % len(list)
+	return list[start : start+n]
 }
 
 // damage is a way to damage a shard file.

@@ -48,7 +48,8 @@ func shardTests() []suite.Test {
 		{Name: "RepairAvoidsFullDisk", Run: repairAvoidsFullDisk, Needs: suite.OwnStore},
 
 		// Only a real kill leaves temporary files behind.
-		{Name: "DataServicesKilledInMidPut", Run: dataServicesKilledInMidPut, Needs: suite.OwnStore},
+		{Name: "OneKilledInMidPut", Run: oneKilledInMidPut, Needs: suite.OwnStore},
+		{Name: "TwoKilledInMidPut", Run: twoKilledInMidPut, Needs: suite.OwnStore},
 
 		// The clients of these two never pause, so a simulated second costs more than a real one.
 		{Name: "RollingRestart", Run: rollingRestart, Needs: suite.Alone | suite.OwnStore},

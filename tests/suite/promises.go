@@ -235,7 +235,7 @@ func promises() map[int][]promise {
 			{
 				en:    "A PUT may lose one shard, which is repaired later, but not two.",
 				zh:    "PUT 途中可以丢一个分片，之后会补上，丢两个就不行了。",
-				tests: []string{"DataServicesKilledInMidPut", "FailedCommit", "ShardUploadsFail"},
+				tests: []string{"OneKilledInMidPut", "FailedCommit", "ShardUploadsFail"},
 			},
 			{
 				en: "A GET survives two missing or corrupt blocks in each stripe, and starts a repair.",

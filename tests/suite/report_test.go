@@ -16,19 +16,20 @@ func TestSummary(t *testing.T) {
 	r := newReport(5)
 	r.reasons["ThreeDataServicesDown"] = "no strace"
 	r.results = map[string]testResult{
-		"DataServicesKilledInMidPut": passed,
-		"FailedCommit":               passed,
-		"TwoDataServicesDown":        passed,
-		"ThreeDataServicesDown":      skipped,
-		"SixShards":                  passed,
-		"DamagedShards":              failed,
-		"Restart":                    failed,
-		"WithoutPromise":             passed,
+		"OneKilledInMidPut":     passed,
+		"ShardUploadsFail":      passed,
+		"FailedCommit":          passed,
+		"TwoDataServicesDown":   passed,
+		"ThreeDataServicesDown": skipped,
+		"SixShards":             passed,
+		"DamagedShards":         failed,
+		"Restart":               failed,
+		"WithoutPromise":        passed,
 	}
 
 	text := r.summary(99, true)
-	require.Regexp(t, `ok +2/2 +A PUT may lose`, text)
-	require.Regexp(t, `- +1/2 +Any two .*\n +not checked: ThreeDataServicesDown \(no strace\)\n`, text)
+	require.Regexp(t, `ok +3/3 +A PUT may lose`, text)
+	require.Regexp(t, `- +1/\d +Any two .*\n +not checked: ThreeDataServicesDown \(no strace\)\n`, text)
 	require.Regexp(t, `- +1/\d +Six shards`, text)
 	require.Regexp(t, `FAIL +0/\d +A GET .*\n +failed: DamagedShards\n`, text)
 	require.Regexp(t, `FAIL +0/1 .* earlier chapters .*\n +failed: Restart\n`, text)

@@ -206,7 +206,7 @@ func waitingTests() []string {
 		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
 		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost", "OnceGivesUp", "S3BodyPauses", "S3SlowReaders",
 		"S3FormPauses", "S3SlowLinkReaders", "UnexpectedOrphansStay",
-		"DataServicesKilledInMidPut", "ShardDownloadsFail", "DataServicesHang",
+		"ShardUploadsFail", "ShardDownloadsFail", "DataServicesHang",
 		"Hours", // the last one starts first
 	}
 }
