@@ -30,8 +30,8 @@ func (p *Page) index(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	shown := cmp.Or(r.FormValue("page"), lessonOf(p.cfg.Chapter))
-	lesson, err := p.lesson(language, shown)
+	asked := r.FormValue("page")
+	lesson, err := p.lesson(language, cmp.Or(asked, lessonOf(p.cfg.Chapter)))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -45,7 +45,7 @@ func (p *Page) index(w http.ResponseWriter, r *http.Request) {
 		"Open":     openPanels(filepath.Base(p.cfg.Chapter)),
 		"Setup":    p.setup(),
 		"Lesson":   lesson, // nil if there is no such page
-		"Page":     shown,
+		"Page":     asked,  // empty for the lesson, so that a link still leads to the lesson in another chapter
 		"Step":     "course/" + course.StepAddress(language, p.cfg.Chapter),
 	})
 }
@@ -67,7 +67,7 @@ func openPanels(chapter string) map[string]bool {
 	}[chapter]
 }
 
-// setup returns what the scripts need to know about the chapter.
+// setup returns what the scripts need to know about the chapter and this run.
 func (p *Page) setup() map[string]any {
 	var names []string
 	urls := map[string]string{}
@@ -75,7 +75,10 @@ func (p *Page) setup() map[string]any {
 		names = append(names, api.Name)
 		urls[api.Name] = api.URL()
 	}
-	return map[string]any{"has": p.has, "ours": p.ours(), "api": names, "urls": urls, "logs": p.cfg.Logs}
+	return map[string]any{
+		"run": p.runID, "chapter": filepath.Base(p.cfg.Chapter),
+		"has": p.has, "ours": p.ours(), "api": names, "urls": urls, "logs": p.cfg.Logs,
+	}
 }
 
 func languageOf(r *http.Request) string {

@@ -1,9 +1,7 @@
 package watch
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"io"
 	"net/http"
 	"path/filepath"
@@ -49,49 +47,24 @@ func (p *Page) address() string { return strings.Split(p.URL(), "#")[0] }
 func TestClosedPageCostsNothing(t *testing.T) {
 	page, _ := openPage(t, nil)
 	before := goleak.IgnoreCurrent()
-	client := &http.Client{Transport: &http.Transport{}}
-	ctx, leave := context.WithCancel(t.Context())
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, page.address()+"events", nil)
-	require.NoError(t, err)
-	answer, err := client.Do(request)
-	require.NoError(t, err)
-	defer answer.Body.Close() // the client has left
-	require.Equal(t, alive, nextState(t, bufio.NewScanner(answer.Body)).Services[0].State)
-	leave()
-	client.CloseIdleConnections()
+	socket := page.listen(t)
+	require.Equal(t, alive, nextState(t.Context(), t, socket).Services[0].State)
+	require.NoError(t, socket.CloseNow())
 	goleak.VerifyNone(t, before)
 	require.NoError(t, page.Close())
-}
-
-// nextState returns the state in the next event that has one.
-func nextState(t *testing.T, lines *bufio.Scanner) (s state) {
-	t.Helper()
-	for lines.Scan() {
-		if lines.Text() != "event: state" {
-			continue
-		}
-		require.True(t, lines.Scan())
-		require.NoError(t, json.Unmarshal([]byte(strings.TrimPrefix(lines.Text(), "data: ")), &s))
-		return s
-	}
-	require.NoError(t, lines.Err())
-	t.Fatal("the stream ended")
-	return s
 }
 
 // TestCloseEndsStreams closes the page while a browser has it open. The stream must end, and the services must keep
 // running.
 func TestCloseEndsStreams(t *testing.T) {
 	page, c := openPage(t, nil)
-	answer, err := http.Get(page.address() + "events")
-	require.NoError(t, err)
-	defer answer.Body.Close() // ignore the error: the whole body is read
-	lines := bufio.NewScanner(answer.Body)
-	nextState(t, lines)
+	socket := page.listen(t)
+	nextState(t.Context(), t, socket)
 	begun := time.Now()
 	require.NoError(t, page.Close())
 	require.Less(t, time.Since(begun), closeTimeout)
-	for lines.Scan() { // up to the end
+	for err := error(nil); err == nil; { // up to the end
+		_, _, err = socket.Read(t.Context())
 	}
 	require.NoError(t, c.AwaitHealthy(t.Context()))
 }

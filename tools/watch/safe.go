@@ -41,7 +41,7 @@ func (p *Page) serveCourse(w http.ResponseWriter, r *http.Request) {
 // for permission first (CORS), which this server never grants.
 func (p *Page) withToken(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if subtle.ConstantTimeCompare([]byte(r.Header.Get("X-Token")), []byte(p.token)) != 1 {
+		if !p.hasToken(r) {
 			http.Error(w, "actions need the token in the address that startup.sh has printed: open that address",
 				http.StatusForbidden)
 			return
@@ -49,4 +49,8 @@ func (p *Page) withToken(next http.Handler) http.Handler {
 		r.Header.Del("X-Token") // the store does not need it
 		next.ServeHTTP(w, r)
 	})
+}
+
+func (p *Page) hasToken(r *http.Request) bool {
+	return subtle.ConstantTimeCompare([]byte(r.Header.Get("X-Token")), []byte(p.token)) == 1
 }

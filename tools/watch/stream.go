@@ -2,20 +2,21 @@ package watch
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/coder/websocket"
+	"github.com/coder/websocket/wsjson"
 )
 
 // interval is the time between two updates of the page.
 const interval = 400 * time.Millisecond
 
-// stream sends server-sent events to one open page. All its resources live as long as the request.
+// stream sends events to one open page. All its resources live as long as the socket.
 type stream struct {
 	page     *Page
-	w        http.ResponseWriter
+	socket   *websocket.Conn
 	client   *http.Client
 	logs     []*logFile
 	traffic  traffic
@@ -30,30 +31,44 @@ type stream struct {
 	last     state // the last state sent
 }
 
-// events serves a stream until the page is closed.
-func (p *Page) events(w http.ResponseWriter, r *http.Request) {
+// stream sends events to a socket until ctx is done or the tab is closed.
+func (p *Page) stream(ctx context.Context, socket *websocket.Conn) {
 	client := &http.Client{Transport: &http.Transport{}, Timeout: time.Second}
 	defer client.CloseIdleConnections()
-	s := &stream{page: p, w: w, client: client, disks: disks{}, request: lastRequest{opened: time.Now()}}
+	s := &stream{page: p, socket: socket, client: client, disks: disks{}, request: lastRequest{opened: time.Now()}}
+
 	var background sync.WaitGroup
 	defer background.Wait()
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	if p.has.Broker {
 		s.messages = newMessages(p.cfg.Cluster)
 		background.Go(func() { s.messages.broker.Run(ctx) })
 	}
 	background.Go(func() { s.traffic.run(ctx, client, counted(p.cfg.Cluster)) })
-	w.Header().Set("Content-Type", "text/event-stream")
+	background.Go(func() { repeat(ctx, s.pulse) })
+	repeat(ctx, s.send)
+}
+
+// repeat calls send once per interval, until it fails or ctx is done.
+func repeat(ctx context.Context, send func(context.Context) error) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	for s.send(ctx) == nil {
+
+	for send(ctx) == nil {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
 	}
+}
+
+// pulse tells the page that this program still responds. The state cannot do that, because send may wait several
+// seconds for a service.
+func (s *stream) pulse(context.Context) error {
+	return s.event("pulse", nil)
 }
 
 // send sends the current state of the store. An error means that the page was closed.
@@ -84,10 +99,10 @@ func (s *stream) send(ctx context.Context) error {
 		return err
 	}
 	s.last = s.state(ctx)
-	if err := s.event("state", s.last); err != nil {
-		return err
+	if err := ctx.Err(); err != nil {
+		return err // the checks were canceled, so healthy services would look broken
 	}
-	return http.NewResponseController(s.w).Flush()
+	return s.event("state", s.last)
 }
 
 // sendChanges sends the lists that have changed.
@@ -131,11 +146,13 @@ type batch[T any] struct {
 	Skipped int `json:"skipped"`
 }
 
+// event is one message on the socket. assets/main.js chooses a handler by its name.
+type event struct {
+	Name  string `json:"name"`
+	Value any    `json:"value"`
+}
+
 func (s *stream) event(name string, value any) error {
-	data, err := json.Marshal(value)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(s.w, "event: %s\ndata: %s\n\n", name, data)
-	return err
+	// No context is needed: the socket is closed when the stream's context is done, which ends a write.
+	return wsjson.Write(context.Background(), s.socket, event{name, value})
 }

@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"bufio"
 	"context"
 	"net/http"
 	"net/http/httptest"
@@ -132,12 +131,7 @@ func TestCounters(t *testing.T) {
 	page, c := openPage(t, nil)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, page.address()+"events", nil)
-	require.NoError(t, err)
-	events, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	defer events.Body.Close() // the client has left
-	lines := bufio.NewScanner(events.Body)
+	socket := page.listen(t)
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	ask := func(method string) {
 		request, err := http.NewRequestWithContext(ctx, method, c.API[0].URL()+"/objects/a", strings.NewReader("a"))
@@ -151,7 +145,7 @@ func TestCounters(t *testing.T) {
 		http.MethodPut: func(c counters) bool { return c.Puts > 0 && c.P99 > 0 },
 		http.MethodGet: func(c counters) bool { return c.Gets > 0 && c.P50 > 0 },
 	} {
-		for !seen(nextState(t, lines).Counters) {
+		for !seen(nextState(ctx, t, socket).Counters) {
 			ask(method)
 		}
 		c.API[0].Kill()

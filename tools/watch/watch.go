@@ -84,9 +84,11 @@ type Page struct {
 	root     string // of go-store
 	course   *course.Site
 	token    string
+	runID    string // tells this run from others on the same port; it is not a secret
 	listener net.Listener
 	server   *http.Server
 	cancel   context.CancelFunc // ends streams
+	streams  sync.WaitGroup     // the server does not wait for WebSockets
 	served   chan error
 	sums     sums
 	shell    shell
@@ -104,7 +106,7 @@ func Open(cfg Config) (*Page, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &Page{
-		cfg: cfg, has: featuresOf(cfg.Chapter), root: rootOf(cfg.Chapter), token: rand.Text(),
+		cfg: cfg, has: featuresOf(cfg.Chapter), root: rootOf(cfg.Chapter), token: rand.Text(), runID: rand.Text(),
 		listener: listener, cancel: cancel, served: make(chan error, 1),
 		healthy: map[string]int{}, stopped: map[string]bool{},
 	}
@@ -122,7 +124,7 @@ func Open(cfg Config) (*Page, error) {
 }
 
 // URL returns the page's address with the token that actions need. Browsers do not send the part after the #, so the
-// token appears in no log.
+// token appears in no log. assets/token.js tells it from an anchor by its form.
 func (p *Page) URL() string {
 	_, port, _ := net.SplitHostPort(p.listener.Addr().String()) // never fails for a listener's address
 	return "http://" + net.JoinHostPort("localhost", port) + "/#" + p.token
@@ -141,6 +143,7 @@ func (p *Page) Close() error {
 	if served := <-p.served; !errors.Is(served, http.ErrServerClosed) {
 		err = errors.Join(err, served)
 	}
+	p.streams.Wait()
 	err = errors.Join(err, p.shell.close())
 	for _, name := range p.stoppedServers() {
 		err = errors.Join(err, p.startServer(ctx, name))
@@ -155,7 +158,8 @@ func (p *Page) routes() http.Handler {
 	mux.HandleFunc("GET /course/", p.serveCourse)
 	mux.Handle("POST /lesson/stop", p.withToken(http.HandlerFunc(p.shell.stop)))
 	mux.Handle("POST /lesson/{lesson}/{number}", p.withToken(http.HandlerFunc(p.run)))
-	mux.HandleFunc("GET /events", p.events)
+	mux.HandleFunc("GET /run", p.identify)
+	mux.HandleFunc("GET /events/{run}", p.events)
 	mux.HandleFunc("GET /pieces", p.pieces)
 	mux.HandleFunc("GET /requests/{id}", p.follow)
 	mux.Handle("POST /services", p.action(p.add))

@@ -1,13 +1,9 @@
-// The reader's actions. Each one needs the token, which is the part after the # in the printed address.
+// The reader's actions. Each one needs the token.
 import {report} from "./results.js";
 import {element, setup, t} from "./text.js";
+import {headers} from "./token.js";
 
-if (location.hash.length > 10) {
-	sessionStorage.token = location.hash.slice(1);
-	history.replaceState(null, "", location.pathname + location.search); // keep the token out of screenshots
-}
-const headers = {"X-Token": sessionStorage.token ?? ""};
-export const mayAct = headers["X-Token"] !== "";
+export {mayAct} from "./token.js";
 
 // ask sends a request with the token. It throws an error unless the request succeeds.
 export async function ask(method, path, more = {}, body, signal) {

@@ -1,5 +1,5 @@
 // A gentle load on five small objects: one PUT and two GETs a second. The page sends the requests, so the load ends
-// when the page is closed.
+// when the page is closed or loses its connection.
 import {ask, mayAct, tell, via} from "./actions.js";
 import {put, putMade, random} from "./objects.js";
 import {alive} from "./picture.js";
@@ -10,11 +10,12 @@ const button = document.getElementById("load");
 const count = document.getElementById("load-count");
 const pause = 333; // milliseconds between requests
 const length = 20_000;
-let running = false, sent = 0, failed = 0, problem = "";
+let load = null; // an AbortController while the load runs
+let sent = 0, failed = 0, problem = "";
 
 // run puts an object and gets it twice, then the next one, until the load is stopped.
-async function run() {
-	for (let at = 0; running; at++) {
+async function run(signal) {
+	for (let at = 0; !signal.aborted; at++) {
 		const name = `load-${Math.floor(at / 3) % 5 + 1}`;
 		sent++;
 		try {
@@ -41,16 +42,32 @@ function command() {
 	return `i=0; while sleep ${pauses}; do i=$((i % 5 + 1)); ${putMade(length, "/tmp/load", url)}; ${gets}; done`;
 }
 
+function start() {
+	load = new AbortController();
+	sent = failed = 0;
+	showButton();
+	tell(command());
+	run(load.signal);
+}
+
+// stop ends the load, if one is running.
+export function stop() {
+	if (!load) return;
+	load.abort();
+	load = null;
+	showButton();
+	tell("^C");
+}
+
+function showButton() {
+	button.setAttribute("aria-pressed", load !== null);
+	button.textContent = t(load ? "load_stop" : "load_start");
+}
+
 button.disabled = !mayAct;
 button.addEventListener("click", () => {
-	running = !running;
-	button.setAttribute("aria-pressed", running);
-	button.textContent = t(running ? "load_stop" : "load_start");
-	tell(running ? command() : "^C");
-	if (running) {
-		sent = failed = 0;
-		run();
-	}
+	if (load) stop();
+	else start();
 	reveal(count, show);
 	announce(count.textContent);
 });
