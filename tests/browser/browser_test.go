@@ -99,6 +99,19 @@ const (
 // startAt is start with a directory for the store, and the first of its ports.
 func (s *setup) startAt(t *testing.T, chapter, dir string, first int) (url string) {
 	t.Helper()
+	return s.launch(t, chapter, dir, first).url
+}
+
+// launched is one run of startup.
+type launched struct {
+	url     string
+	process *os.Process
+	stop    func() // presses Ctrl-C, and waits for the end
+}
+
+// launch is startAt for a test that stops the store itself.
+func (s *setup) launch(t *testing.T, chapter, dir string, first int) launched {
+	t.Helper()
 	cmd := exec.Command(s.startup, "-chapter", chapter, "-d", dir, "-watch-port",
 		strconv.Itoa(first),
 		"-data-port", strconv.Itoa(first+1), "-api-port", strconv.Itoa(first+apiOffset),
@@ -110,6 +123,7 @@ func (s *setup) startAt(t *testing.T, chapter, dir string, first int) (url strin
 	cmd.Stderr, cmd.Env = &problems, append(os.Environ(), "STACK="+string(stack.Embedded),
 		"KEEP_VERSIONS=20") // from chapter 8 on, older versions are removed
 	require.NoError(t, cmd.Start())
+	var url string
 	lines := bufio.NewScanner(out)
 	for url == "" && lines.Scan() {
 		if line := strings.TrimSpace(lines.Text()); strings.Contains(line, "/#") {
@@ -121,13 +135,14 @@ func (s *setup) startAt(t *testing.T, chapter, dir string, first int) (url strin
 		for lines.Scan() { // the program must not block in a write
 		}
 	})
-	t.Cleanup(func() {
+	stop := sync.OnceFunc(func() {
 		_ = cmd.Process.Signal(os.Interrupt) // the program may have failed
 		reading.Wait()
 		require.NoError(t, cmd.Wait(), "%s", problems.String())
 	})
+	t.Cleanup(stop)
 	require.NotEmpty(t, url, "startup printed no address: %s", problems.String())
-	return url
+	return launched{url, cmd.Process, stop}
 }
 
 // reserve returns the first of fifteen consecutive ports.
