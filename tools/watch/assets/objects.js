@@ -86,9 +86,10 @@ export async function refresh() {
 		return;
 	}
 	const stored = {hash: v.hash, size: v.size, ...(v.pieces > 1 && {first: v.version})};
-	const answer = await fetch(`pieces?${new URLSearchParams({name: object.name, ...stored})}`);
-	if (!answer.ok) return;
-	const pieces = (await answer.json()).map(repairing);
+	const pieces = await fetch(`pieces?${new URLSearchParams({name: object.name, ...stored})}`)
+		.then(async (answer) => (await answer.json()).map(repairing))
+		.catch(() => null);
+	if (!pieces) return;
 	if (current().title !== title) return; // the reader has chosen another one meanwhile
 	byID("chosen").textContent = title;
 	byID("pieces").hidden = false;
