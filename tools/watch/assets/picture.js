@@ -1,137 +1,102 @@
-// The picture: client, API services, broker, Elasticsearch, data services, and the wires between them.
+// The picture: client, API services, broker, Elasticsearch, data services, and the wires between them. The boxes are
+// HTML, so their text keeps its size and wraps. style.css arranges them.
 import {act, mayAct} from "./actions.js";
 import {element, readable, setup, sign, size, t} from "./text.js";
+import {connect, follow, route} from "./wires.js";
+
+export {flash} from "./wires.js";
 
 const byID = (id) => document.getElementById(id);
-const svg = byID("picture"), tools = byID("tools");
-const row = 64, gap = 8;
+const part = (className, ...children) => element("div", {className}, ...children);
+const picture = byID("picture"), tools = byID("tools");
+const wideFrom = 630; // pixels that the picture needs to read from left to right
+const client = part("", part("box", part("head", t("client")), part("facts", t("client_note"))));
+const groups = Object.fromEntries(["others", "api", "servers", "data"].map((name) => [name, part(`group ${name}`)]));
 const nodes = {}; // by name: the parts that change
-const wires = {}; // by "from to"
-let selected = null, narrow = false, layer; // layer holds the wires of the current step
-let latest = {}, story = null;
+let selected = null, latest = {}, story = null;
+let arrangedWidth = 0;
 
-function shape(tag, attributes, parent, text) {
-	const e = document.createElementNS("http://www.w3.org/2000/svg", tag);
-	for (const [name, value] of Object.entries(attributes)) e.setAttribute(name, value);
-	if (text !== undefined) e.textContent = text;
-	parent.append(e);
-	return e;
-}
+client.id = "client";
+picture.classList.toggle("single", !setup.has.broker);
+picture.append(client, ...Object.values(groups));
+// arrange changes the height, which an observer must not do before the next frame.
+new ResizeObserver(() => requestAnimationFrame(arrange)).observe(picture);
 
-function wire(name, from, to, dashed) {
-	const bend = (to.x - from.x) / 2;
-	const d = narrow ? `M${from.x} ${from.y} H170 V${to.y} H${to.x}`
-		: `M${from.x} ${from.y} C${from.x + bend} ${from.y} ${to.x - bend} ${to.y} ${to.x} ${to.y}`;
-	wires[name] = shape("path", {d, class: dashed ? "wire dashed" : "wire"}, svg);
-}
-
-function node(name, x, y, w, h, title) {
-	const g = shape("g", {class: "node", tabindex: 0, role: "button", "aria-pressed": name === selected, "data-name": name}, svg);
-	const box = shape("g", {}, g);
-	const [edge, left, lines] = narrow ? [6, 6, [16, 31, 46]] : [14, 34, [23, 43, 58]];
-	shape("rect", {class: "box", x, y, width: w, height: h, rx: 8}, box);
-	nodes[name] = {
-		g, x, y, w, h,
-		sign: shape("text", {class: "sign", x: x + edge, y: y + lines[0]}, g),
-		word: shape("text", {class: "word", x: x + w - edge, y: y + lines[0]}, g),
-		note: shape("text", {class: "muted", x: x + left, y: y + lines[1]}, g),
-		more: shape("text", {class: "muted", x: x + left, y: y + lines[2]}, g),
-		chips: shape("g", {}, g),
-		mark: shape("g", {}, g),
-		fill: shape("rect", {class: "fill", x: x + 1, y: y + 1, width: 0, height: h - 2, rx: 7}, box),
+// add adds the box of a service or server to a group.
+function add(name, group, title = name) {
+	const n = {
+		sign: part("sign"), word: part("word"), note: part("facts"), chips: part("chips"), more: part("facts more"),
+		mark: part("marks"), fill: part("fill"),
 	};
-	shape("text", {x: x + (narrow ? 19 : 34), y: y + lines[0]}, g, title);
-	g.addEventListener("click", () => select(name));
-	g.addEventListener("keydown", (event) => {
+	const head = part("head", part("title", n.sign, title), n.word);
+	const box = part("box", n.fill, head, part("status", n.note, n.chips), n.more, n.mark);
+	n.node = element("div", {tabIndex: 0}, box);
+	n.node.setAttribute("role", "button");
+	n.node.setAttribute("aria-pressed", false);
+	n.node.dataset.name = name;
+
+	n.node.addEventListener("click", () => select(name));
+	n.node.addEventListener("keydown", (event) => {
 		if (event.key === "Enter" || event.key === " ") {
 			event.preventDefault();
 			select(name);
 		}
 	});
+	nodes[name] = n;
+	group.append(n.node);
 }
 
-function client(x, y, w, h) {
-	const g = shape("g", {id: "client"}, svg);
-	shape("rect", {class: "box", x, y, width: w, height: h, rx: 8}, g);
-	shape("text", {x: x + 18, y: y + h / 2 - 4}, g, t("client"));
-	shape("text", {class: "muted", x: x + 18, y: y + h / 2 + 13}, g, t("client_note"));
+// addService adds the box of a process, and its wires.
+function addService({name, disk}) {
+	if (setup.has.broker && disk) {
+		add(name, groups.data);
+		connect("hub", name);
+		connect(name, "broker");
+		return;
+	}
+
+	const isAPI = setup.api.includes(name); // the maintenance program is not
+	add(name, isAPI ? groups.api : groups.others);
+	if (isAPI) connect("client", name);
+	if (setup.has.versions) connect(name, "elasticsearch");
+	if (setup.has.broker) {
+		connect(name, "hub");
+		connect("broker", name);
+	}
 }
 
-// draw is called with the first state, when a data service has been added, and when the layout has to change.
-function draw(state) {
-	svg.replaceChildren();
-	svg.classList.toggle("narrow", narrow);
-	const data = state.services.filter((s) => setup.has.broker && s.disk);
-	const api = state.services.filter((s) => !data.includes(s)); // and the maintenance program
-	(narrow ? drawNarrow : drawWide)(api, data, state.servers);
-	layer = shape("g", {}, svg);
-	if (!narrow) byID("client").before(layer); // some wires pass behind boxes
+// addMissing adds the boxes that the picture lacks: all at first, and later those of new data services.
+function addMissing({services, servers}) {
+	const isNew = ({name}) => !nodes[name];
+	if (!services.some(isNew)) return;
+
+	for (const {name} of servers.filter(isNew)) add(name, groups.servers, t(name));
+	for (const service of services.filter(isNew)) addService(service);
 	if (story) highlight(story);
 }
 
-// drawNarrow draws two columns. All wires run between them.
-function drawNarrow(api, data, servers) {
-	const w = 158, ends = {};
-	const others = api.filter((s) => !setup.api.includes(s.name));
-	const groups = [[[{name: "client"}, ...others], others.length > 0 ? 52 : 40], [api.filter((s) => !others.includes(s)), 52], [servers, 36], [data, 72]];
-	let top = 1;
-	for (const [group, h] of groups.filter(([members]) => members.length > 0)) {
-		for (const [i, {name}] of group.entries()) {
-			const x = i % 2 === 0 ? 1 : 181, y = top + Math.floor(i / 2) * (h + 5);
-			ends[name] = {x: i % 2 === 0 ? x + w : x, y: y + h / 2 + (i % 2 === 0 ? -4 : 4)};
-			if (name === "client") client(x, y, w, h);
-			else node(name, x, y, w, h, group === servers ? t(name) : name);
-		}
-		if (group === data) ends.hub = {x: 170, y: top - 6};
-		top += Math.ceil(group.length / 2) * (h + 5) + 7;
-	}
-	svg.setAttribute("viewBox", `0 0 340 ${top - 10}`);
-	const pairs = [
-		...api.flatMap(({name}) => [["client", name], [name, "hub"], ["broker", name], [name, "elasticsearch"]]),
-		...data.flatMap(({name}) => [["hub", name], [name, "broker"]]),
-	];
-	for (const [from, to] of pairs) if (ends[from] && ends[to]) wire(`${from} ${to}`, ends[from], ends[to]);
-}
+// arrange chooses the layout for the picture's width, and moves the wires. While the width stays the same, the picture
+// never shrinks. Otherwise each file that passes through temp/ could move the buttons below it.
+function arrange() {
+	const width = picture.clientWidth, narrow = setup.has.broker && width < wideFrom;
+	if (width !== arrangedWidth) picture.style.minHeight = "";
+	arrangedWidth = width;
+	picture.classList.toggle("narrow", narrow);
+	picture.style.minHeight = `${picture.getBoundingClientRect().height}px`;
 
-function drawWide(api, data) {
-	const height = Math.max(data.length * (row + gap) - gap, setup.has.broker ? 330 : 96) + 4;
-	svg.setAttribute("viewBox", `0 0 1080 ${height}`);
-	const middle = height / 2, apiTop = middle - (api.length * 90 - 22) / 2;
-	const apiAt = (i) => apiTop + i * 90 + 34;
-	const dataAt = (i) => 2 + i * (row + gap) + row / 2 + (height - 4 - (data.length * (row + gap) - gap)) / 2;
-	const apiX = setup.has.broker ? 190 : 400, hub = {x: 640, y: middle};
-	const brokerAt = {y: Math.max(40, middle - 150)}, searchAt = {y: Math.min(height - 40, middle + 150)};
-	for (const [i, s] of api.entries()) {
-		if (setup.api.includes(s.name)) wire(`client ${s.name}`, {x: 142, y: middle}, {x: apiX, y: apiAt(i)});
-		if (setup.has.broker) {
-			wire(`${s.name} hub`, {x: apiX + 230, y: apiAt(i)}, hub);
-			wire(`broker ${s.name}`, {x: apiX + 200, y: apiAt(i) - 34}, {x: 490, y: brokerAt.y}, true);
-		}
-		if (setup.has.versions) wire(`${s.name} elasticsearch`, {x: apiX + 200, y: apiAt(i) + 34}, {x: 490, y: searchAt.y});
-	}
-	for (const [i, s] of data.entries()) {
-		wire(`hub ${s.name}`, hub, {x: 738, y: dataAt(i) + 8});
-		wire(`${s.name} broker`, {x: 674, y: brokerAt.y}, {x: 738, y: dataAt(i) - 8}, true);
-	}
-	client(2, middle - 32, 140, 64);
-	for (const [i, s] of api.entries()) node(s.name, apiX, apiAt(i) - 34, setup.has.broker ? 230 : 420, 68, s.name);
-	if (setup.has.broker) node("broker", 490, brokerAt.y - 28, 184, 56, t("broker"));
-	if (setup.has.versions) node("elasticsearch", 490, searchAt.y - 28, 184, 56, t("elasticsearch"));
-	for (const [i, s] of data.entries()) node(s.name, 738, dataAt(i) - row / 2, 340, row, s.name);
+	const boxes = Object.fromEntries(Object.entries(nodes).map(([name, n]) => [name, n.node]));
+	follow({client, ...boxes}, narrow);
 }
 
 // show updates the picture.
 export function show(state) {
-	const was = narrow;
-	narrow = svg.parentElement.clientWidth < 630;
-	if (narrow !== was || state.services.some((s) => !nodes[s.name])) draw(state);
+	addMissing(state);
 	if (setup.has.growth) fill(state.services.filter((s) => s.disk));
-	for (const s of state.services) {
-		const beat = s.beat ? t("beat", (s.beat.silent ? "> " : "") + s.beat.age.toFixed(1)) : "";
-		const port = s.address.slice(s.address.lastIndexOf(":"));
-		update(s, [narrow && beat ? "" : port, s.note ?? beat].filter(Boolean).join(" · "), s.disk ? diskText(s.disk) : `pid ${s.pid}`);
-	}
-	for (const s of state.servers) update(s, setup.ours ? "" : t("given"), "");
+	for (const s of state.services) update(s, noteOf(s), s.disk ? countsOf(s.disk) : [fact(`pid ${s.pid}`)]);
+	for (const s of state.servers) update(s, setup.ours ? [] : [fact(t("given"))], []);
+	arrange();
+	explain(state.services);
+
 	const all = [...state.services, ...state.servers];
 	const changed = all.filter((s) => latest[s.name] && latest[s.name].state !== s.state);
 	if (changed.length > 0) byID("said").textContent = changed.map((s) => `${s.name}: ${t(s.state)}`).join(", ");
@@ -143,27 +108,46 @@ export function show(state) {
 let full = 1;
 function fill(data) {
 	full = Math.max(full, ...data.map((s) => s.disk.files));
-	for (const s of data) nodes[s.name].fill.style.width = `${(nodes[s.name].w - 2) * s.disk.files / full}px`;
+	for (const s of data) nodes[s.name].fill.style.width = `${100 * s.disk.files / full}%`;
 }
 
-function diskText(disk) {
+const fact = (text, className = "") => element("span", {className}, text);
+
+// explain says below the picture why services are not ready. An error can be too long for a box. It is shown once two
+// checks in a row have failed, so that the page does not jump each time a service starts.
+function explain(services) {
+	const failing = services.filter((s) => s.note && latest[s.name]?.note);
+	const lines = [...Map.groupBy(failing, (s) => s.note)].map(([note, same]) =>
+		`${sign.unready} ${same.map((s) => s.name).join(t("comma"))}: ${note}`);
+	const text = lines.join("\n"), reasons = byID("reasons");
+	if (reasons.textContent !== text) reasons.textContent = text; // keep the reader's selection
+}
+
+// noteOf returns a service's port and its last heartbeat.
+function noteOf({address, beat}) {
+	const port = fact(address.slice(address.lastIndexOf(":")), "port");
+	if (beat) return [port, fact(t("beat", (beat.silent ? "> " : "") + beat.age.toFixed(1)))];
+	return [port];
+}
+
+function countsOf(disk) {
 	const others = Object.entries(disk.others ?? {}).map(([dir, n]) => `${dir}/ ${n}`);
-	return [`${disk.more ? "≥ " : ""}${size(disk.bytes)}`, t("files", disk.files), ...others].join(" · ");
+	return [`${disk.more ? "≥ " : ""}${size(disk.bytes)}`, t("files", disk.files), ...others].map((text) => fact(text));
 }
 
+// update shows the state of a service or server, and two lists of facts.
 function update(s, note, more) {
 	const n = nodes[s.name];
-	n.g.setAttribute("class", `node ${s.state}${s.name === selected ? " selected" : ""}`);
-	n.g.setAttribute("data-state", s.state);
-	n.g.setAttribute("aria-label", `${s.name}: ${t(s.state)}. ${note}. ${more}`);
+	const spoken = (facts) => facts.map((f) => f.textContent).join(" · ");
+	n.node.className = `node ${s.state}${s.name === selected ? " selected" : ""}`;
+	n.node.dataset.state = s.state;
+	n.node.setAttribute("aria-label", `${s.name}: ${t(s.state)}. ${spoken(note)}. ${spoken(more)}`);
+
 	n.sign.textContent = sign[s.state];
 	n.word.textContent = t(s.state);
-	n.note.textContent = cut(note, narrow ? 27 : Math.floor((n.w - 40) / 6));
-	n.more.textContent = cut(more, narrow ? 19 : 33);
+	n.note.replaceChildren(...note);
+	n.more.replaceChildren(...more);
 }
-
-// cut shortens a text so that it fits. The node's label has the whole text.
-const cut = (text, length) => text.length > length ? `${text.slice(0, length - 1)}…` : text;
 
 // alive reports whether a service can serve requests.
 export const alive = (name) => latest[name]?.state === "alive";
@@ -172,10 +156,10 @@ export const alive = (name) => latest[name]?.state === "alive";
 function select(name) {
 	selected = name;
 	for (const [other, n] of Object.entries(nodes)) {
-		n.g.classList.toggle("selected", other === name);
-		n.g.setAttribute("aria-pressed", other === name);
+		n.node.classList.toggle("selected", other === name);
+		n.node.setAttribute("aria-pressed", other === name);
 	}
-	tools.replaceChildren(element("b", {}, nodes[name].g.dataset.name));
+	tools.replaceChildren(element("b", {}, name));
 	const isServer = !("pid" in latest[name]);
 	for (const action of isServer ? ["restart", "stop", "start"] : ["kill", "freeze", "thaw", "stop", "start"]) {
 		const button = element("button", {type: "button", textContent: t(action)});
@@ -201,53 +185,44 @@ function offer() {
 // chips shows the pieces of the chosen object on the data services that have them. They give way to the labels of
 // a request for another object.
 export function chips(pieces, name) {
-	for (const n of Object.values(nodes)) n.chips.replaceChildren();
-	if (story?.path && story.path !== readable(`/objects/${encodeURIComponent(name)}`) && svg.querySelector(".mark")) return;
-	const held = Object.groupBy(pieces.filter((p) => p.service), (p) => p.service);
-	for (const [service, list] of Object.entries(held)) {
-		const n = nodes[service];
-		if (!n) continue;
-		const long = list.length === 1 && !narrow, w = long ? 86 : narrow ? 28 : 34, h = narrow ? 16 : 22;
-		for (const [i, p] of list.entries()) {
-			const x = n.x + n.w - (narrow ? 0 : 8) - (i + 1) * (w + 4), y = n.y + 34;
-			const chip = shape("g", {class: `chip ${p.state}`}, n.chips);
-			const label = p.shard < 0 ? (long ? t("file") : "") : long ? `${t("shard")} ${p.shard}` : p.shard;
-			shape("rect", {x, y, width: w, height: h, rx: h / 2}, chip);
-			const text = shape("text", {x: x + w / 2, y: y + h / 2 + 4}, chip, `${label} `);
-			shape("tspan", {}, text, sign[p.state]);
-			shape("title", {}, chip, `${label}: ${t(p.state)}, ${size(p.size)}`);
-		}
+	const isOther = story?.path && story.path !== readable(`/objects/${encodeURIComponent(name)}`);
+	const shown = isOther && picture.querySelector(".mark") ? [] : pieces;
+	for (const [service, n] of Object.entries(nodes)) {
+		n.chips.replaceChildren(...shown.filter((p) => p.service === service).map(chip));
 	}
+	arrange();
+}
+
+function chip(p) {
+	const name = p.shard < 0 ? [t("file")] : [fact(`${t("shard")} `, "noun"), p.shard];
+	const label = part(`chip ${p.state}`, ...name);
+	label.title = `${label.textContent}: ${t(p.state)}, ${size(p.size)}`;
+	label.append(fact(` ${sign[p.state]}`, "check"));
+	return label;
 }
 
 // highlight shows a step of a request: the API service talks to the client, to a server, or to data services. marks
 // has labels for data services. An empty step clears the picture.
 export function highlight(step) {
 	story = step;
-	if (!layer) return; // draw calls it again
 	const {api, to, bad, moving = false, marks = {}} = step;
-	const data = to === "broker" ? Object.keys(nodes).filter((name) => wires[`${name} broker`]) : step.data ?? [];
-	const route = {
+	const data = to === "broker" ? [...groups.data.children].map((node) => node.dataset.name) : step.data ?? [];
+	route({
 		client: [`client ${api}`], elasticsearch: [`${api} elasticsearch`], broker: [`broker ${api}`, ...data.map((name) => `${name} broker`)],
-	}[to] ?? data.flatMap((name) => [`${api} hub`, `hub ${name}`]);
-	svg.dataset.step = bad ? "bad" : "good";
-	svg.classList.toggle("moving", moving);
-	layer.replaceChildren();
-	for (const name of new Set(route)) if (wires[name]) shape("path", {d: wires[name].getAttribute("d"), class: "route"}, layer);
-	byID("client").toggleAttribute("data-active", to === "client");
+	}[to] ?? data.flatMap((name) => [`${api} hub`, `hub ${name}`]));
+
+	picture.dataset.step = bad ? "bad" : "good";
+	picture.classList.toggle("moving", moving);
+	client.toggleAttribute("data-active", to === "client");
 	for (const [name, n] of Object.entries(nodes)) {
-		n.g.toggleAttribute("data-active", [api, to, ...data].includes(name));
-		n.mark.replaceChildren();
-		if (!marks[name]) continue;
-		const [x, y] = narrow ? [n.x + 5, n.y + 52] : [n.x + 134, n.y + 9], w = narrow ? n.w - 10 : 138;
-		const mark = shape("g", {class: marks[name].bad ? "mark bad" : "mark", "data-kind": marks[name].kind}, n.mark);
-		shape("rect", {x, y, width: w, height: narrow ? 16 : 19, rx: 4}, mark);
-		shape("text", {x: x + w / 2, y: y + (narrow ? 12 : 14)}, mark, marks[name].text);
+		n.node.toggleAttribute("data-active", [api, to, ...data].includes(name));
+		n.mark.replaceChildren(marks[name] ? mark(marks[name]) : "");
 	}
+	arrange();
 }
 
-// flash highlights a wire for a moment, because a heartbeat passes over it.
-export function flash(name) {
-	wires[name]?.classList.add("busy");
-	setTimeout(() => wires[name]?.classList.remove("busy"), 350);
+function mark({kind, bad, text}) {
+	const label = part(bad ? "mark bad" : "mark", text);
+	label.dataset.kind = kind;
+	return label;
 }
