@@ -221,7 +221,7 @@ func killTwo(p *tab) {
 		startTwo(p)
 	}
 	colour := chromedp.Evaluate[string](
-		`getComputedStyle(document.querySelector('[data-name="dataservice-1"] .word')).fill`)
+		`getComputedStyle(document.querySelector('[data-name="dataservice-1"] .word')).color`)
 	require.Equal(p.t, "rgb(176, 42, 37)", get(p, colour), "dead is red")
 	require.Contains(p.t, p.text(`[data-name="dataservice-1"] .word`), "dead", "and says so")
 	require.Contains(p.t, p.get("photo"), verified)
