@@ -42,6 +42,13 @@ export function below(row) {
 	return rows.get(key).querySelector("p");
 }
 
+// forget removes the outdated result of a row. That of a running action stays, because it is still to come.
+export function forget(key) {
+	if (rows.get(key)?.querySelector("p").dataset.result === "running") return;
+	rows.get(key)?.remove();
+	rows.delete(key);
+}
+
 // fillTable replaces the rows of a table. Their results and the focus stay.
 export function fillTable(body, list) {
 	const focused = document.activeElement?.dataset?.key;
