@@ -76,12 +76,14 @@ func visit(t *testing.T, s *setup, chapter string, due func(needs string) bool) 
 	p.put("photo", 1_000_000)
 	p.sees("#put-result", "photo is stored")
 	p.tells("#put-result", stepsOfPut(chapter)...)
-	p.waits(`[...document.querySelectorAll("#piece-list tr")].every((row) => ["intact", "unverified"].includes(row.dataset.state))`)
 	got := p.get("photo")
 	require.Contains(t, got, "photo: 977 KiB in")
+	state := "unverified"
 	if has(chapter, "apiservice/versions") {
 		require.Contains(t, got, verified)
+		state = "intact"
 	}
+	p.waits(fmt.Sprintf(`[...document.querySelectorAll("#piece-list tr")].every((row) => row.dataset.state === %q)`, state))
 	plainGet(p, chapter)
 	for _, v := range visits() {
 		if due(v.needs) {
@@ -240,18 +242,18 @@ func corruptShard(p *tab) {
 		return fmt.Sprintf(`document.querySelector('#piece-list tr[data-shard="1"]')?.dataset.state === %q`, is)
 	}
 	p.put("note", 100_000)
-	p.waits(state("unverified"))
+	p.waits(state("intact"))
 	p.click(`#piece-list tr[data-shard="1"] [data-key^="dd "]`)
 	p.sees("#commands", "conv=notrunc")
 	p.waits(state("corrupt"))
 	p.sees(`#piece-list tr[data-shard="1"] + .below`, "A byte of the file")
 	require.Contains(p.t, p.get("note"), verified)
-	p.waits(state("unverified"))
+	p.waits(state("intact"))
 	corruptShardSteps(p)
 	p.click(`#piece-list tr[data-shard="2"] [data-key^="rm "]`)
 	p.sees("#commands", "$ rm ")
 	require.Contains(p.t, p.get("note"), verified)
-	p.waits(strings.Replace(state("unverified"), `"1"`, `"2"`, 1))
+	p.waits(strings.Replace(state("intact"), `"1"`, `"2"`, 1))
 	p.tells(resultOf("note"), "gone", "spare", "response", "repair")
 	p.waits(`Number(document.getElementById("repairs").textContent) >= 2`)
 }

@@ -52,7 +52,7 @@ func TestRecording(t *testing.T) {
 
 	p.do(chromedp.EmulateViewport(1280, 1200))
 	p.put("photo", 1_000_000)
-	p.waits(shard("unverified"))
+	p.waits(shard("intact"))
 	p.tells("#put-result", "commit")
 	p.showStep("commit")
 	record()
@@ -64,7 +64,7 @@ func TestRecording(t *testing.T) {
 	read("photo", "response")
 	startTwo(p)
 	p.put("note", 100_000)
-	p.waits(shard("unverified"))
+	p.waits(shard("intact"))
 	p.click(`#piece-list tr[data-shard="1"] [data-key^="dd "]`)
 	p.waits(shard("corrupt"))
 	record()

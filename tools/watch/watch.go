@@ -90,7 +90,7 @@ type Page struct {
 	cancel   context.CancelFunc // ends streams
 	streams  sync.WaitGroup     // the server does not wait for WebSockets
 	served   chan error
-	sums     sums
+	verdicts verdicts
 	shell    shell
 
 	mu      sync.Mutex
