@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -25,6 +26,7 @@ var (
 	errRuns    = errors.New("it is already running")
 	errNoSpare = errors.New("the page cannot add more data services: startup.sh -n starts any number")
 	errOthers  = errors.New("startup.sh did not start this server, so others may be using it")
+	errNoByte  = errors.New("no byte to corrupt is left in the middle of the file")
 )
 
 // action returns a handler for requests with the token. It calls do and responds with the equivalent shell command.
@@ -188,22 +190,35 @@ func (p *Page) fileAction(r *http.Request) (command string, err error) {
 	return "", fmt.Errorf("%w: action %q", errUnknown, r.PathValue("action"))
 }
 
-// corruptByte inverts the byte in the middle of a file, and returns the equivalent shell command.
+// corruptByte overwrites one byte in the middle of a file, and returns the equivalent shell command. It always writes
+// the same value, over the next byte that has another one. So a second call adds damage, and never undoes the first.
 func corruptByte(path string) (command string, err error) {
+	const (
+		garbage = 0xa5    // real files have no long runs of it
+		window  = 4 << 10 // bytes to choose from
+	)
+
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	info, err := f.Stat()
 	if err != nil {
 		return "", err
 	}
-	at, b := info.Size()/2, make([]byte, 1)
-	if _, err := f.ReadAt(b, at); err != nil {
-		return "", fmt.Errorf("no byte to corrupt: %w", err)
+	middle := info.Size() / 2
+	stored, err := io.ReadAll(io.NewSectionReader(f, middle, window))
+	if err != nil {
+		return "", err
 	}
-	b[0] ^= 0xff
-	_, err = f.WriteAt(b, at)
-	return fmt.Sprintf(`printf '\%03o' | dd of=%s bs=1 seek=%d conv=notrunc`, b[0], cluster.Quote(path), at), err
+
+	next := slices.IndexFunc(stored, func(b byte) bool { return b != garbage })
+	if next < 0 {
+		return "", errNoByte
+	}
+	at := middle + int64(next)
+	_, err = f.WriteAt([]byte{garbage}, at)
+	return fmt.Sprintf(`printf '\%03o' | dd of=%s bs=1 seek=%d conv=notrunc`, garbage, cluster.Quote(path), at), err
 }

@@ -2,18 +2,14 @@ package watch
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 
 	"gostore/common/hash"
 	"gostore/common/names"
@@ -32,7 +28,7 @@ const (
 	corrupt    = "corrupt"
 	missing    = "missing"
 	padding    = "padding"    // not stored, because the object is too short to fill this shard
-	unverified = "unverified" // the name of the file is not the hash of its content
+	unverified = "unverified" // the chapter stores no checksum, or the page cannot read the file
 )
 
 // piece is a file that stores an object or one of its shards.
@@ -142,85 +138,9 @@ func (p *Page) holders(file string, shard int) (held []piece) {
 		if process.Root == "" {
 			continue
 		}
-		path := pathOf(process.Root, file)
-		if info, err := os.Stat(path); err == nil {
-			state := p.stateOf(path, info)
-			held = append(held, piece{Shard: shard, Service: process.Name, File: file, Size: info.Size(), State: state})
+		if state, size := p.stateOf(pathOf(process.Root, file)); state != missing {
+			held = append(held, piece{Shard: shard, Service: process.Name, File: file, Size: size, State: state})
 		}
 	}
 	return held
-}
-
-// stateOf judges a file without knowing the shard format. A data service replaces files but never writes into them, so
-// a shard is corrupt if its bytes have changed since the page first saw it. Earlier damage goes unnoticed.
-func (p *Page) stateOf(path string, info os.FileInfo) string {
-	if !p.has.Versions {
-		return unverified
-	}
-	sum, err := p.sums.of(path, info)
-	switch {
-	case err != nil:
-		return corrupt // clients cannot read it either
-	case p.has.Shards && sum.now == sum.first:
-		return unverified
-	case sum.now == info.Name():
-		return intact
-	}
-	return corrupt
-}
-
-// sums remembers the SHA-256 of files, by path.
-type sums struct {
-	mu    sync.Mutex
-	known map[string]fileSum
-}
-
-type fileSum struct {
-	info       os.FileInfo
-	first, now string // hexadecimal
-}
-
-// maxSums bounds the memory of sums.
-const maxSums = 1000
-
-func (s *sums) has(path string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	_, known := s.known[path]
-	return known
-}
-
-// of reads the file only if it is new or was modified.
-func (s *sums) of(path string, info os.FileInfo) (fileSum, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	last := s.known[path]
-	same := os.SameFile(last.info, info)
-	if same && last.info.Size() == info.Size() && last.info.ModTime().Equal(info.ModTime()) {
-		return last, nil
-	}
-	now, err := hashFile(path)
-	if err != nil {
-		return fileSum{}, err
-	}
-	sum := fileSum{info: info, first: now, now: now}
-	if same {
-		sum.first = last.first
-	}
-	if len(s.known) >= maxSums || s.known == nil {
-		s.known = map[string]fileSum{}
-	}
-	s.known[path] = sum
-	return sum, nil
-}
-
-func hashFile(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close() // ignore the error: the file was only read
-	sum := sha256.New()
-	_, err = io.Copy(sum, f)
-	return hex.EncodeToString(sum.Sum(nil)), err
 }

@@ -1,7 +1,7 @@
 package watch
 
 import (
-	"encoding/binary"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -10,6 +10,7 @@ import (
 	"gostore/common/hash"
 	"gostore/common/names"
 	"gostore/tools/cluster"
+	"gostore/tools/watch/shardfile"
 )
 
 const (
@@ -81,10 +82,13 @@ func (p *Page) inspect(t *trace) {
 				continue
 			}
 			found := storedFile{place: place{process.Name, -1}, modified: info.ModTime()}
-			// A file that the page has never shown may be too large to hash now.
-			found.corrupt = p.sums.has(path) && p.stateOf(path, info) == corrupt
+			// A file that the page has never shown may be too large to verify now.
+			if _, shown := p.verdicts.get(path); shown {
+				state, _ := p.stateOf(path)
+				found.corrupt = state == corrupt
+			}
 			if p.has.Shards {
-				found.Shard, t.size = i, max(t.size, blobSize(path))
+				found.Shard, t.size = i, max(t.size, p.blobSize(path, info.Size()))
 			}
 			t.files = append(t.files, found)
 		}
@@ -106,17 +110,17 @@ func (p *Page) filesNamed(blob string) (files []string) {
 	return files
 }
 
-// blobSize returns the size of the blob from the header of a shard, or −1. docs/format.md describes the header.
-func blobSize(path string) int64 {
-	const offset = 12
+// blobSize returns the size of the blob from the header of a shard file, or −1 if the header is not intact.
+func (p *Page) blobSize(path string, fileSize int64) int64 {
 	f, err := os.Open(path)
 	if err != nil {
 		return -1
 	}
 	defer f.Close() // ignore the error: the file was only read
-	var size [8]byte
-	if _, err := f.ReadAt(size[:], offset); err != nil {
+
+	size, err := shardfile.BlobSize(io.NewSectionReader(f, 0, fileSize), p.has.shardFormat())
+	if err != nil {
 		return -1
 	}
-	return int64(binary.BigEndian.Uint64(size[:]))
+	return size
 }
