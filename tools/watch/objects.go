@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -20,12 +21,18 @@ const (
 	// lag is how long the list may be outdated after a request: Elasticsearch finds a document only after the next
 	// refresh.
 	lag = 2500 * time.Millisecond
+	// listInterval is the time between two reads if no request has changed the list. Maintenance changes it without a
+	// request, and a server may fail at any time.
+	listInterval = 5 * time.Second
 )
+
+var errNoMetadata = errors.New("the metadata cannot be reached")
 
 // object is a name with its versions.
 type object struct {
 	Name     string    `json:"name"`
 	Versions []version `json:"versions"` // oldest first; chapters 1 and 2 have one without number and hash
+	Older    int       `json:"older"`    // how many versions are left out
 }
 
 // version is one version of an object, as GET /versions/ returns it.
@@ -42,14 +49,15 @@ type listing struct {
 	Objects []object `json:"objects"`
 	More    bool     `json:"more"`           // there are objects that are not shown
 	Lost    bool     `json:"lost,omitempty"` // the list is empty because the metadata is lost
+	// Failed means that the list cannot be read now. The other fields are from the last successful read, if any.
+	Failed bool `json:"failed,omitempty"`
 }
 
-// objects is the list that a stream shows. It is read again after requests that may have changed it.
+// objects is the list that a stream shows. It is read again soon after requests that may have changed it.
 type objects struct {
 	now, sent *listing
 	until     time.Time // the list may be outdated until then
 	at        time.Time // when it was last read
-	asked     bool
 }
 
 // due reports whether to read the list again. lines are the new lines of the logs.
@@ -59,24 +67,35 @@ func (o *objects) due(lines []line) bool {
 			o.until = time.Now().Add(lag)
 		}
 	}
-	return !o.asked || time.Now().Before(o.until) && time.Since(o.at) > lag/4
+
+	if time.Now().Before(o.until) {
+		return time.Since(o.at) > lag/4
+	}
+	return time.Since(o.at) > listInterval
 }
 
-// list reads the list. If no service responds, the old list stays.
+// list reads the list. If that fails, the old objects stay, so that the reader can still try their buttons.
 func (o *objects) list(ctx context.Context, s *stream) {
-	o.at = time.Now()
 	read := s.page.listFiles
 	if s.page.has.Versions {
 		read = s.listVersions
 	}
-	if found, err := read(ctx); err == nil {
-		o.now, o.asked = found, true
+
+	found, err := read(ctx)
+	o.at = time.Now()
+	if err == nil {
+		o.now = found
+		return
 	}
+
+	old := cmp.Or(o.now, &listing{Objects: []object{}})
+	o.now = &listing{Objects: old.Objects, More: old.More, Failed: true}
+	o.until = time.Now().Add(lag) // try again soon
 }
 
 // lose empties the list. It is read again after the recovery, which does not appear in the logs of API services.
 func (o *objects) lose() {
-	o.now, o.asked, o.until = &listing{Objects: []object{}, Lost: true}, false, time.Now().Add(lag)
+	o.now, o.until = &listing{Objects: []object{}, Lost: true}, time.Now().Add(lag)
 }
 
 // changed returns the list if it differs from the one that was sent last.
@@ -89,41 +108,68 @@ func (o *objects) changed() *listing {
 }
 
 func (s *stream) listVersions(ctx context.Context) (found *listing, err error) {
-	err = s.ask(ctx, "/versions/", func(body io.Reader) error {
-		found = versionsIn(body)
-		return nil
+	if slices.Contains(s.last.Servers, server{elasticsearch, dead}) {
+		return nil, errNoMetadata // the stream would wait for each API service in vain
+	}
+
+	err = s.ask(ctx, "/versions/", func(body io.Reader) (err error) {
+		found, err = versionsIn(body)
+		return err
 	})
 	return found, err
 }
 
-func versionsIn(body io.Reader) *listing {
+// versionsIn reads a response to GET /versions/, up to maxNames and maxRead. It fails if the response breaks off.
+func versionsIn(body io.Reader) (*listing, error) {
 	found, decoder := &listing{Objects: []object{}}, json.NewDecoder(body)
-	for range maxRead {
+	for read := 0; !found.More; read++ {
 		var next struct {
 			Name string
 			version
 		}
-		if err := decoder.Decode(&next); err != nil {
-			return found // normally at the end of the list
+		err := decoder.Decode(&next)
+		if errors.Is(err, io.EOF) {
+			break
 		}
-		found.add(next.Name, next.version)
+		if err != nil {
+			return nil, err
+		}
+
+		if read < maxRead {
+			found.add(next.Name, next.version)
+		} else {
+			found.endBefore(next.Name)
+		}
 	}
-	found.More = true
-	return found
+	return found, nil
 }
 
 // add adds a version. The caller must add all versions of a name one after the other.
 func (l *listing) add(name string, v version) {
 	if last := len(l.Objects) - 1; last >= 0 && l.Objects[last].Name == name {
-		versions := append(l.Objects[last].Versions, v)
-		l.Objects[last].Versions = versions[max(0, len(versions)-maxVersions):]
+		l.Objects[last].add(v)
 		return
 	}
 	if len(l.Objects) == maxNames {
 		l.More = true
 		return
 	}
-	l.Objects = append(l.Objects, object{name, []version{v}})
+	l.Objects = append(l.Objects, object{Name: name, Versions: []version{v}})
+}
+
+// endBefore ends the list before a name whose newest version is unknown. Its row would show an old one as the newest.
+func (l *listing) endBefore(name string) {
+	l.Objects = slices.DeleteFunc(l.Objects, func(o object) bool { return o.Name == name })
+	l.More = true
+}
+
+// add adds a newer version, and drops the oldest if there are too many.
+func (o *object) add(v version) {
+	o.Versions = append(o.Versions, v)
+	if len(o.Versions) > maxVersions {
+		o.Versions = o.Versions[1:]
+		o.Older++
+	}
 }
 
 // listFiles lists the objects of chapters 1 and 2, whose files are named after objects.
@@ -144,7 +190,7 @@ func (p *Page) listFiles(context.Context) (*listing, error) {
 		}
 	}
 	for name, size := range sizes {
-		found.Objects = append(found.Objects, object{name, []version{{Size: size}}})
+		found.Objects = append(found.Objects, object{Name: name, Versions: []version{{Size: size}}})
 	}
 	slices.SortFunc(found.Objects, func(a, b object) int { return cmp.Compare(a.Name, b.Name) })
 	if len(found.Objects) > maxNames {

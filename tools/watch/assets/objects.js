@@ -1,7 +1,7 @@
 // Lists, puts, gets and deletes objects, and shows where the pieces of the chosen one are.
 import {act, ask, digest, mayAct, quote, tell, via} from "./actions.js";
 import {alive, chips} from "./picture.js";
-import {below, fillTable, report} from "./results.js";
+import {below, fillTable, forget, report} from "./results.js";
 import {saved} from "./saving.js";
 import {last, watchButton} from "./story.js";
 import {element, setup, size, t, tag} from "./text.js";
@@ -9,47 +9,66 @@ import {element, setup, size, t, tag} from "./text.js";
 const byID = (id) => document.getElementById(id);
 const maxFile = 256 << 20;
 let objects = [], chosen = null; // chosen: {name, version, isNew}; version 0 is the newest
-const written = new Map(); // when an API service began to write a file, by its name
+const written = new Map(); // the requests that have begun uploads that are still open, by the name of the file
 
 const newest = (object) => object.versions.at(-1);
+const isDeleted = (version) => setup.has.versions && version.hash === "";
+const objectKey = (object) => `object ${object.name}`, pieceKey = (piece) => `file ${piece.file}`; // of their rows
 const path = (name) => `/objects/${encodeURIComponent(name)}`;
 
 function versionOf(object) {
 	return chosen?.name === object.name && chosen.version ? object.versions.find((v) => v.version === chosen.version) ?? newest(object) : newest(object);
 }
 
-export function list({objects: found, more, lost}) {
-	objects = found;
-	byID("objects-note").hidden = objects.length > 0 && !more;
-	byID("objects-note").textContent = lost ? t("objects_lost") : t(objects.length === 0 ? "objects_none" : "objects_more");
+export function list(listing) {
+	for (const o of listing.objects.filter(hasNewContent)) forget(objectKey(o));
+	objects = listing.objects;
+
+	const note = noteOn(listing);
+	byID("objects-note").hidden = note === "";
+	byID("objects-note").textContent = note;
 	choose(chosen ?? (objects[0] && {name: objects[0].name, version: 0}));
+}
+
+// hasNewContent reports whether a PUT has changed an object since the last list.
+function hasNewContent(object) {
+	const before = objects.find((o) => o.name === object.name), now = newest(object);
+	return !isDeleted(now) && (!before || newest(before).version !== now.version || newest(before).size !== now.size);
+}
+
+// noteOn says what the rows of a list do not tell.
+function noteOn({objects: {length}, more, lost, failed}) {
+	if (lost) return t("objects_lost");
+	if (failed) return t(length === 0 ? "objects_unknown" : "objects_outdated");
+	if (more) return t("objects_more", length);
+	return length === 0 ? t("objects_none") : "";
 }
 
 // choose lists the objects, and shows the pieces of one.
 function choose(next) {
 	chosen = next;
-	const first = new Map(); // the first name of each blob
-	for (const o of objects) if (newest(o).hash && !first.has(newest(o).hash)) first.set(newest(o).hash, o.name);
-	fillTable(byID("object-list"), objects.map((o) => objectRow(o, first.get(newest(o).hash))));
+	fillTable(byID("object-list"), objects.map(objectRow));
 	const row = byID("object-list").querySelector(".chosen"), box = byID("object-scroll");
 	if (row && chosen.isNew) box.scrollTop = row.offsetTop - box.clientHeight / 2;
 	if (row) chosen.isNew = false;
 	refresh();
 }
 
-function objectRow(o, same) {
-	const v = versionOf(o), gone = setup.has.versions && v.hash === "";
+function objectRow(o) {
+	const v = versionOf(o);
+	const first = v.hash ? objects.find((other) => versionOf(other).hash === v.hash) : o; // the first row with this blob
 	const name = button(o.name, `choose ${o.name}`, () => choose({name: o.name, version: 0}), false, `${t("choose")} ${o.name}`);
 	name.className = "name";
 	const cells = [element("td", {}, name)];
-	if (same && same !== o.name) cells[0].append(element("small", {}, t("same", same)));
+	if (first !== o) cells[0].append(element("small", {}, t("same", first.name)));
+	if (o.older > 0) cells[0].append(element("small", {}, t("versions_more", o.versions.length, o.versions.length + o.older)));
 	if (setup.has.versions) cells.push(element("td", {}, versionSelect(o, v)));
-	cells.push(element("td", {className: "number"}, gone ? t("deleted") : size(v.size)));
+	cells.push(element("td", {className: "number"}, isDeleted(v) ? t("deleted") : size(v.size)));
 	cells.push(element("td", {},
 		button(t("get"), `get ${o.name}`, () => get(o, v, below(row)), !mayAct, `${t("get")} ${o.name}`),
-		...(setup.has.versions ? [button(t("delete"), `delete ${o.name}`, () => remove(o.name, below(row)), !mayAct || newest(o).hash === "", `${t("delete")} ${o.name}`)] : [])));
+		...(setup.has.versions ? [button(t("delete"), `delete ${o.name}`, () => remove(o.name, below(row)), !mayAct || isDeleted(newest(o)), `${t("delete")} ${o.name}`)] : [])));
 	const row = element("tr", {}, ...cells);
-	row.dataset.row = `object ${o.name}`;
+	row.dataset.row = objectKey(o);
 	row.classList.toggle("chosen", chosen?.name === o.name);
 	return row;
 }
@@ -71,34 +90,56 @@ function versionSelect(o, v) {
 
 // The pieces.
 
-let shown = "";
+let shown = []; // the pieces in the table
+const pending = new Set(); // queries without a response yet
+
+// refresh shows the pieces of the chosen version.
 export async function refresh() {
 	const {object, v, title} = current();
-	const none = !object || setup.has.versions && v.hash === "";
-	if (none) {
-		byID("chosen").textContent = title;
-		byID("pieces").hidden = true;
-		byID("pieces-note").hidden = false;
-		byID("pieces-note").textContent = t(object ? "chosen_deleted" : "chosen_none");
-		chips([]);
-		saved([]);
-		shown = "";
-		return;
-	}
+	if (!object) return showNoPieces(title, t("chosen_none"));
+	if (isDeleted(v)) return showNoPieces(title, t("chosen_deleted"));
+
 	const stored = {hash: v.hash, size: v.size, ...(v.pieces > 1 && {first: v.version})};
-	const pieces = await fetch(`pieces?${new URLSearchParams({name: object.name, ...stored})}`)
-		.then(async (answer) => (await answer.json()).map(repairing))
-		.catch(() => null);
-	if (!pieces) return;
+	const query = `${new URLSearchParams({name: object.name, ...stored})}`;
+	if (pending.has(query)) return; // large files take longer to verify than the page takes to ask again
+	pending.add(query);
+	const pieces = await fetchPieces(query).catch(() => null);
+	pending.delete(query);
+
 	if (current().title !== title) return; // the reader has chosen another one meanwhile
+	if (!pieces) return showNoPieces(title, t("chosen_unknown"));
 	byID("chosen").textContent = title;
 	byID("pieces").hidden = false;
 	byID("pieces-note").hidden = !stored.first;
 	if (stored.first) byID("pieces-note").textContent = t("chosen_first", v.pieces);
 	chips(pieces, object.name);
 	saved(stored.first ? [] : pieces, v.size); // the first piece holds only a part of the object's bytes
-	if (JSON.stringify(pieces) === shown) return;
-	shown = JSON.stringify(pieces);
+	fillPieces(pieces);
+}
+
+async function fetchPieces(query) {
+	const answer = await fetch(`pieces?${query}`, {signal: AbortSignal.timeout(60_000)});
+	if (!answer.ok) throw new Error(await answer.text());
+	return (await answer.json()).map(repairing);
+}
+
+function showNoPieces(title, why) {
+	byID("chosen").textContent = title;
+	byID("pieces").hidden = true;
+	byID("pieces-note").hidden = false;
+	byID("pieces-note").textContent = why;
+	chips([]);
+	saved([]);
+	fillPieces([]);
+}
+
+// fillPieces fills the table. Once a file is whole again, its row no longer says that it was damaged or deleted.
+function fillPieces(pieces) {
+	if (JSON.stringify(pieces) === JSON.stringify(shown)) return;
+	const wholeFiles = (list) => new Set(list.filter((p) => ["intact", "unverified"].includes(p.state)).map(pieceKey));
+	for (const key of wholeFiles(pieces).difference(wholeFiles(shown))) forget(key);
+
+	shown = pieces;
 	fillTable(byID("piece-list"), pieces.map(pieceRow));
 }
 
@@ -110,18 +151,19 @@ function current() {
 
 // repairing changes the state of a damaged piece while an API service rebuilds it.
 function repairing(p) {
-	const begun = written.get(p.file);
-	const busy = (p.state === "missing" || p.state === "corrupt") && begun && Date.now() - begun < 5000;
+	const upload = written.get(p.file);
+	const busy = (p.state === "missing" || p.state === "corrupt") && upload && Date.now() - Date.parse(upload.time) < 5000;
 	return busy ? {...p, state: "repairing"} : p;
 }
 
-// writes finds uploads of shards among the requests: POST /temp/FILE on a data service.
+// writes follows the uploads to data services. POST /temp/FILE begins one, and PUT or DELETE /temp/ID ends it.
 export function writes({items}) {
-	for (const r of items) {
-		const file = r.path?.match(/^\/temp\/([0-9a-f]{64}(\.\d)?)$/)?.[1];
-		if (file && r.method === "POST" && Date.now() - Date.parse(r.time) < 5000) written.set(file, Date.now());
-		if (written.size > 1000) written.clear();
+	for (const r of items.filter((each) => each.path?.startsWith("/temp/"))) {
+		if (r.method === "POST" && r.status === 200) written.set(r.path.slice("/temp/".length), r);
+		if (r.method !== "PUT" && r.method !== "DELETE") continue;
+		for (const [file, upload] of written) if (upload.id === r.id && upload.service === r.service) written.delete(file);
 	}
+	if (written.size > 1000) written.clear();
 }
 
 function pieceRow(p) {
@@ -134,7 +176,7 @@ function pieceRow(p) {
 	const row = element("tr", {},
 		element("td", {title: p.file}, what.length > 30 ? `${what.slice(0, 12)}…` : what), element("td", {}, p.service ?? ""),
 		element("td", {className: "number"}, p.service ? size(p.size) : ""), element("td", {}, tag(p.state)), element("td", {}, ...actions));
-	row.dataset.row = `file ${p.file}`;
+	row.dataset.row = pieceKey(p);
 	row.dataset.shard = p.shard;
 	row.dataset.state = p.state;
 	return row;
