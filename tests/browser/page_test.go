@@ -83,7 +83,8 @@ func visit(t *testing.T, s *setup, chapter string, due func(needs string) bool) 
 		require.Contains(t, got, verified)
 		state = "intact"
 	}
-	p.waits(fmt.Sprintf(`[...document.querySelectorAll("#piece-list tr")].every((row) => row.dataset.state === %q)`, state))
+	p.waits(fmt.Sprintf(`[...document.querySelectorAll("#piece-list tr")].every((row) => row.dataset.state === %q)`,
+		state))
 	plainGet(p, chapter)
 	for _, v := range visits() {
 		if due(v.needs) {
