@@ -120,7 +120,7 @@ func errorsFit(p *tab) {
 	}
 
 	p.act("broker", "start")
-	p.waits(`!document.getElementById("reasons").innerText.includes("apiservice-1")`)
+	p.waits(`document.getElementById("reasons").innerText === ""`)
 }
 
 // sweepLanguages sweeps the page in each language. prepare fills the picture.
