@@ -196,7 +196,7 @@ func needing(needs Needs) func(Test) bool {
 	return func(test Test) bool { return test.Needs.has(needs) }
 }
 
-// waitingTests returns the tests that wait ten seconds or more, mostly for timeouts of the store.
+// waitingTests returns the tests that wait about ten seconds or more, mostly for timeouts of the store.
 func waitingTests() []string {
 	return []string{
 		"ClientStalls", "ClientSendsSlowly", "ClientTakesSlowly", "WriterGivesUp", "ElasticsearchSilent", "Network",
@@ -206,7 +206,7 @@ func waitingTests() []string {
 		"CorruptShardsMove", "OnlyWhatMustMoves", "DeadAge", "ThreeDisksReplaced", "OneOfSevenNeverReturns",
 		"JournalBeatsSnapshot", "MetadataAndTwoDisksLost", "OnceGivesUp", "S3BodyPauses", "S3SlowReaders",
 		"S3FormPauses", "S3SlowLinkReaders", "UnexpectedOrphansStay",
-		"ShardUploadsFail", "ShardDownloadsFail", "DataServicesHang",
+		"ShardUploadsFail", "ShardDownloadsFail", "DataServicesHang", "SpreadAgain",
 		"Hours", // the last one starts first
 	}
 }
@@ -260,9 +260,10 @@ func runLanes(n int, lane func()) {
 }
 
 // runOnStores spreads the tests over up to n stores, because most tests spend their time waiting. A
-// store is not worth starting for a single test.
+// store that tests could share is not worth starting for a single one.
 func (b *build) runOnStores(t *testing.T, n int, tests []Test, servers func(t testing.TB) stack.Servers) {
-	stores := min(n, (len(tests)+1)/2)
+	own, given := split(tests, needing(OwnStore))
+	stores := min(n, len(own)+(len(given)+1)/2)
 	pending := queue(tests)
 	runLanes(stores, func() { b.runOneByOne(t, pending, servers) })
 }
