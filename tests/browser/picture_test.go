@@ -66,20 +66,21 @@ func everyDataService(condition string) string {
 // litter puts twelve files into quarantine/ and temp/ of each data service.
 func litter(t *testing.T, dir string) {
 	t.Helper()
-	for _, other := range litterDirs(dir) {
-		require.NoError(t, os.MkdirAll(other, 0o700))
-		for n := range 12 {
-			require.NoError(t, os.WriteFile(filepath.Join(other, strconv.Itoa(n)), nil, 0o600))
-		}
+	for _, file := range litterFiles(dir) {
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
+		require.NoError(t, os.WriteFile(file, nil, 0o600))
 	}
 }
 
-func litterDirs(dir string) (dirs []string) {
+func litterFiles(dir string) (files []string) {
 	for n := 1; n <= dataServices; n++ {
 		root := filepath.Join(dir, strconv.Itoa(n))
-		dirs = append(dirs, filepath.Join(root, "quarantine"), filepath.Join(root, "temp"))
+		for i := range 12 {
+			name := strconv.Itoa(i)
+			files = append(files, filepath.Join(root, "quarantine", name), filepath.Join(root, "temp", name))
+		}
 	}
-	return dirs
+	return files
 }
 
 // showLongestMark deletes a shard, gets the object, and stops the picture where it says "shard 4 read instead".
@@ -101,8 +102,8 @@ func staysInPlace(p *tab, dir string) {
 	p.measure(390)
 	before := eval[float64](p, height)
 
-	for _, other := range litterDirs(dir) {
-		require.NoError(p.t, os.RemoveAll(other))
+	for _, file := range litterFiles(dir) {
+		require.NoError(p.t, os.Remove(file)) // without temp/ itself, the disk would count as failed
 	}
 	p.showStep("request")
 	p.waits(everyDataService(`!node.ariaLabel.includes("temp/")`))
