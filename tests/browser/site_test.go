@@ -190,15 +190,24 @@ func (s *site) keyboard() {
 	s.do(chromedp.KeyEvent("n"))
 	s.arrives("step5.html")
 	parts := get(s.tab, chromedp.Evaluate[[]string](`[...document.querySelectorAll(".part > h2")].map((h) => h.id)`))
-	require.Equal(s.t, []string{"encode", "write", "read", "repair", "rest"}, parts)
+	require.Equal(s.t, []string{"encode", "write", "read", "repair", "guards", "slow", "rest", "common"}, parts)
 	at := func(part string) { s.waits("document.activeElement === " + byID(part) + " && " + inView(byID(part))) }
-	for _, part := range parts {
+
+	// At the end of the page, n turns it. So the short parts on the last screen get no stop.
+	const atEnd = "scrollY + innerHeight >= document.documentElement.scrollHeight - 1"
+	stops := 0
+	for stops < len(parts) && !get(s.tab, chromedp.Evaluate[bool](atEnd)) {
 		s.do(chromedp.KeyEvent("n"))
-		at(part)
+		at(parts[stops])
+		stops++
 	}
+	for _, part := range parts[stops:] {
+		s.waits(inView(byID(part)))
+	}
+
 	isRead := func(part string) string { return fmt.Sprintf(`document.querySelector('[name$="#%s"]').checked`, part) }
 	require.False(s.t, get(s.tab, chromedp.Evaluate[bool](isRead("encode"))), "a part that was skipped counts as read")
-	for i := len(parts) - 2; i >= 0; i-- {
+	for i := stops - 2; i >= 0; i-- {
 		s.do(chromedp.KeyEvent("p"))
 		at(parts[i])
 	}
@@ -206,7 +215,6 @@ func (s *site) keyboard() {
 	s.sees(":focus", "Decide, then look")
 
 	// Page down to the end. Each part is marked as read on the way.
-	const atEnd = "scrollY + innerHeight >= document.documentElement.scrollHeight - 1"
 	s.run(`window.scrolls = 0; addEventListener("scrollend", () => requestAnimationFrame(() => scrolls++))`)
 	for i := 1; !get(s.tab, chromedp.Evaluate[bool](atEnd)); i++ {
 		s.do(chromedp.KeyEvent(kb.PageDown))
