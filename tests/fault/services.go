@@ -26,7 +26,7 @@ const recoveryTimeout = 10 * time.Second
 func putMany(t *testing.T, s *suite.Store) map[string][]byte {
 	t.Helper()
 	bodies := map[string][]byte{}
-	for i := range suite.Size(6, 10) {
+	for i := range 10 {
 		name := suite.NewName()
 		body := suite.NewBody(20_000 + i*suite.Stripe/4) // so large that every data shard has a part
 		s.Put(t, name, body)
