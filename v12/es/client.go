@@ -18,7 +18,7 @@ import (
 	"github.com/olivere/elastic/v7"
 
 	"gostore/chapter12/es/nodes"
-	"gostore/chapter12/failedwrite"
+	"gostore/chapter12/internal/failedwrite"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/requestid"

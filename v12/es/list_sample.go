@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gostore/chapter12/chansync"
+	"gostore/chapter12/internal/chansync"
 
 	"github.com/olivere/elastic/v7"
 )

@@ -3,7 +3,7 @@ package es
 import (
 	"context"
 
-	"gostore/chapter12/chansync"
+	"gostore/chapter12/internal/chansync"
 )
 
 // An operator can split the index into several shards, which refresh at different moments. A search

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"math"
 
-	"gostore/chapter12/failedwrite"
+	"gostore/chapter12/internal/failedwrite"
 )
 
 // An upload stores its shards first, and its document afterwards. If Elasticsearch refuses the

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // If the old index still exists, the operator has two choices: the journal wins, or the index

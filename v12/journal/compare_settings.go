@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/apiservice/accounts"
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/tenants/accounts"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/quota"
 )
 
 // Unlike versions, the documents with accounts, buckets, rules, quotas and tags are overwritten. If

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/fresh"
 )
 
 // A round costs two dozen requests, even if it finds nothing. So the writer runs one only if the

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/fresh"
 	"gostore/common/hash"
 )
 

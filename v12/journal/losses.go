@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/es"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // A recovery builds a new index from the segments of the journal, the blobs that record the

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"gostore/chapter12/buckets"
-	"gostore/chapter12/clock"
+	"gostore/chapter12/cluster/clock"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // The journal and the old index may have the same version with different locks, and either may be

@@ -10,10 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/buckets"
-	"gostore/chapter12/clock"
+	"gostore/chapter12/cluster/clock"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // retained returns a lock that ends at the start of a year.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gostore/chapter12/apiservice/leases"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"

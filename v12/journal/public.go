@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // A recovery loses the last changes, and one of them may have made a bucket private. An owner can

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/clock"
+	"gostore/chapter12/cluster/clock"
 	"gostore/chapter12/es"
 )
 

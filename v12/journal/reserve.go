@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/blobs/objectstream"
 	"gostore/chapter12/rs"
 	"gostore/common/peer"
 )

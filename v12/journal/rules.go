@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // A lost change may have withdrawn a lifecycle rule, which would then remove objects again. So every

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/apiservice/accounts"
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
+	"gostore/chapter12/tenants/accounts"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // The store never deletes a document: it replaces a removed version with a tombstone. So if a

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/chansync"
+	"gostore/chapter12/internal/fresh"
 	"gostore/common/hash"
 	"gostore/common/requestid"
 )

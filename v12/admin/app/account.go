@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gostore/chapter12/apiservice/accounts"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/accounts"
 )
 
 // accountCommand returns the command account, with its subcommands.

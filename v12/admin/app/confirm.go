@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gostore/chapter12/apiservice/objectstream"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/blobs/objectstream"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
 )
 

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"gostore/chapter12/apiservice/heartbeat"
-	"gostore/chapter12/apiservice/members"
+	"gostore/chapter12/cluster/heartbeat"
+	"gostore/chapter12/cluster/members"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/peer"

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/task"
-	"gostore/chapter12/maintenance/verdict"
+	"gostore/chapter12/health/verdict"
+	"gostore/chapter12/internal/task"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/journal"
-	"gostore/chapter12/maintenance/status"
 )
 
 // reportFrom returns the report of the maintenance program "m:1" with these JSON fields.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/health/status"
 	"gostore/common/metrics"
 )
 

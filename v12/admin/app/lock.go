@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"gostore/chapter12/admin/extend"
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 )
 
 const extendUsage = "extend BUCKET --compliance-days N"

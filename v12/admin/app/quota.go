@@ -11,11 +11,11 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/maintenance/usage"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/quota"
 	"gostore/common/metrics"
 )
 

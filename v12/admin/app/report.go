@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gostore/chapter12/cluster/standby"
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/standby"
-	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/verdict"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/health/verdict"
 	"gostore/common/httpd"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"gostore/chapter12/admin/rewind"
 	"gostore/chapter12/maintenance/usage"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/tenants/quota"
 )
 
 // exampleTime shows how to write a time.

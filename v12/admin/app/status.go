@@ -10,8 +10,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/verdict"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/health/verdict"
 )
 
 // statusCommands returns the commands that answer a question about the store's health.

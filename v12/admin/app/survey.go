@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gostore/chapter12/admin/rewind"
-	"gostore/chapter12/buckets"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // survey is what the command rewind finds out before it changes anything.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // countMultipart adds the open multipart uploads. Those of a deleted bucket take space until they

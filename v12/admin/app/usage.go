@@ -10,8 +10,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"gostore/chapter12/apiservice/accounts"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/internal/task"
+	"gostore/chapter12/tenants/accounts"
 )
 
 // withdrawalTimeout limits the wait for the journal, which normally takes two seconds.

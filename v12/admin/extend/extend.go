@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
 )
 

@@ -11,9 +11,9 @@ import (
 	"fmt"
 	"io"
 
-	"gostore/chapter12/buckets"
-	"gostore/chapter12/checksums"
 	"gostore/chapter12/es"
+	"gostore/chapter12/internal/checksums"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/hash"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gostore/chapter12/apiservice/leases"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
 )
 

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"time"
 
-	"gostore/chapter12/apiservice/leases"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // batchSize is how many keys are in memory at a time.

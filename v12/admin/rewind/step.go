@@ -14,9 +14,9 @@ import (
 	"maps"
 	"time"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // Action is what a rewind does to a key.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/apiservice/leases"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/common/httpd"
 )

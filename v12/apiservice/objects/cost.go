@@ -1,7 +1,7 @@
 package objects
 
 import (
-	"gostore/chapter12/apiservice/erasure"
+	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/es"
 	"gostore/common/budget"
 )

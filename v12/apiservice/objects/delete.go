@@ -3,9 +3,9 @@ package objects
 import (
 	"net/http"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/names"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"gostore/chapter12/apiservice/erasure"
-	"gostore/chapter12/cache"
+	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/es"
+	"gostore/chapter12/internal/cache"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )

@@ -12,11 +12,11 @@ import (
 	"net/http"
 	"time"
 
-	"gostore/chapter12/apiservice/erasure"
-	"gostore/chapter12/apiservice/leases"
-	"gostore/chapter12/buffers"
+	"gostore/chapter12/blobs/erasure"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/internal/buffers"
+	"gostore/chapter12/tenants/quota"
 	"gostore/common/httpd"
 )
 

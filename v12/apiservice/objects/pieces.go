@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"gostore/chapter12/apiservice/erasure"
+	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 )

@@ -17,12 +17,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/erasure"
-	"gostore/chapter12/apiservice/heartbeat"
-	"gostore/chapter12/apiservice/locate"
-	"gostore/chapter12/apiservice/members"
-	"gostore/chapter12/apiservice/objectstream"
-	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/blobs/erasure"
+	"gostore/chapter12/blobs/locate"
+	"gostore/chapter12/blobs/objectstream"
+	"gostore/chapter12/cluster/heartbeat"
+	"gostore/chapter12/cluster/members"
+	"gostore/chapter12/cluster/vitals"
 	databeat "gostore/chapter12/dataservice/heartbeat"
 	datalocate "gostore/chapter12/dataservice/locate"
 	dataobjects "gostore/chapter12/dataservice/objects"

@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/erasure"
-	"gostore/chapter12/apiservice/heartbeat"
-	"gostore/chapter12/apiservice/leases"
-	"gostore/chapter12/apiservice/locate"
-	"gostore/chapter12/apiservice/members"
+	"gostore/chapter12/blobs/erasure"
+	"gostore/chapter12/blobs/leases"
+	"gostore/chapter12/blobs/locate"
+	"gostore/chapter12/cluster/heartbeat"
+	"gostore/chapter12/cluster/members"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"

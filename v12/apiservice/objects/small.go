@@ -7,7 +7,7 @@ import (
 	"io"
 	"net/http"
 
-	"gostore/chapter12/apiservice/erasure"
+	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/rs"
 	"gostore/common/budget"
 	"gostore/common/hash"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"gostore/chapter12/apiservice/erasure"
-	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/blobs/erasure"
+	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/rs"
 	"gostore/common/httpd"
 )

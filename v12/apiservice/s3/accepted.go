@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/apiservice/signature"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/signature"
 	"gostore/common/httpd"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/apiservice/signature"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/signature"
 )
 
 // authenticate verifies the signature, and sets r.account and r.signature. A request without a

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 type attributesResult struct {

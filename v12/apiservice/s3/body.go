@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/apiservice/signature"
+	"gostore/chapter12/tenants/signature"
 	"gostore/common/httpd"
 )
 

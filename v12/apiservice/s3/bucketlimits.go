@@ -1,8 +1,8 @@
 package s3
 
 import (
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // Each API service has all buckets in memory, and each change writes them all. Policies and tags

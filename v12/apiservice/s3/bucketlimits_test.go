@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // TestBucketNames checks that no bucket gets a name with which clients cannot reach it.

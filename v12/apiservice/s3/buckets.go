@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
 )
 

@@ -13,9 +13,9 @@ import (
 	"strconv"
 	"strings"
 
-	"gostore/chapter12/buckets"
-	"gostore/chapter12/checksums"
 	"gostore/chapter12/es"
+	"gostore/chapter12/internal/checksums"
+	"gostore/chapter12/tenants/buckets"
 )
 
 const (

@@ -14,11 +14,11 @@ import (
 	"strconv"
 	"strings"
 
-	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/hash"
 )
 

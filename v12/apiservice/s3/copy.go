@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
 )
 

@@ -1,9 +1,9 @@
 package s3
 
 import (
-	"gostore/chapter12/apiservice/erasure"
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/apiservice/uploads"
+	"gostore/chapter12/blobs/erasure"
 	"gostore/common/budget"
 )
 

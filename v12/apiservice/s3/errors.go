@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"strings"
 
-	"gostore/chapter12/apiservice/signature"
 	"gostore/chapter12/es"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/tenants/quota"
+	"gostore/chapter12/tenants/signature"
 	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/requestid"

@@ -13,8 +13,8 @@ import (
 	"sync"
 
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/apiservice/signature"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/signature"
 	"gostore/common/httpd"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
 )
 
 func encodeFormPolicy(expires time.Time, conditions string) string {

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // InitialBuckets are the buckets that must exist before an API service is ready. Its methods are

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 const (

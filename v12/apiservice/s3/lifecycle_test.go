@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // TestAcceptedRules checks that a rule is refused if maintenance would delete more than it says.

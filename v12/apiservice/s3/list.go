@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/hash"
 )
 

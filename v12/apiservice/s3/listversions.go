@@ -6,8 +6,8 @@ import (
 	"math"
 	"net/http"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 type listVersionsResult struct {

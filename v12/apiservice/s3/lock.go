@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/apiservice/signature"
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/signature"
 )
 
 // The lock of a version. Package lock has the rules, and lockconfig.go the settings of a bucket.

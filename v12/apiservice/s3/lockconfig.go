@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // The longest default retention, as in S3.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/apiservice/signature"
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/signature"
 )
 
 const (

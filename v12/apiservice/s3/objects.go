@@ -11,12 +11,12 @@ import (
 	"strconv"
 	"strings"
 
-	"gostore/chapter12/apiservice/erasure"
-	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/apiservice/uploads"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/blobs/erasure"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/budget"
 	"gostore/common/hash"
 )

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/hash"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
 )
 

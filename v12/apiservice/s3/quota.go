@@ -3,10 +3,10 @@ package s3
 import (
 	"strings"
 
-	"gostore/chapter12/apiservice/leases"
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/quota"
 )
 
 // quotaWrite describes a write of size bytes to the request's object.

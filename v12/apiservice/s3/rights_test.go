@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/accounts"
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/accounts"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // The outcomes that most tables expect. The others are error codes too.

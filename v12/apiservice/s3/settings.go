@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
 )
 
 type versioningResult struct {

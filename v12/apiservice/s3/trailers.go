@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"gostore/chapter12/apiservice/signature"
+	"gostore/chapter12/tenants/signature"
 )
 
 // A body in the aws-chunked format may end with trailers. The store reads only a checksum there, so

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // A client may complete an upload with a checksum whose algorithm it did not announce when it began

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
 )
 

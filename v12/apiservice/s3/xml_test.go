@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // FuzzXML reads a document as each kind of body. What is accepted must have the values that the

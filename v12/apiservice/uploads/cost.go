@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"gostore/chapter12/apiservice/erasure"
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/blobs/erasure"
 	"gostore/common/budget"
 )
 

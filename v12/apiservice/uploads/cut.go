@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/buffers"
+	"gostore/chapter12/internal/buffers"
 )
 
 // maxBuffers is how many pieces can arrive in memory at the same time. Others arrive in files, and

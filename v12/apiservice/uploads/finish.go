@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"gostore/chapter12/apiservice/leases"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
 )

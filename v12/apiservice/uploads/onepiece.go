@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"gostore/chapter12/apiservice/leases"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
 )

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/tenants/quota"
 )
 
 // checkQuota refuses an upload whose object does not fit now, before the client sends any of it. It

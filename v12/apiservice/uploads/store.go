@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 )
 

@@ -13,11 +13,11 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/apiservice/leases"
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
-	"gostore/chapter12/quota"
 	"gostore/chapter12/rs"
+	"gostore/chapter12/tenants/quota"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )

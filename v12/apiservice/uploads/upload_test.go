@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/heartbeat"
-	"gostore/chapter12/apiservice/leases"
-	"gostore/chapter12/apiservice/locate"
-	"gostore/chapter12/apiservice/members"
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/blobs/leases"
+	"gostore/chapter12/blobs/locate"
+	"gostore/chapter12/cluster/heartbeat"
+	"gostore/chapter12/cluster/members"
 	"gostore/chapter12/es"
 	"gostore/common/httpd"
 	"gostore/common/metrics"

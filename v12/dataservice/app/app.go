@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"gostore/chapter12/cluster/notice"
 	"gostore/chapter12/dataservice/heartbeat"
 	"gostore/chapter12/dataservice/locate"
 	"gostore/chapter12/dataservice/maintenance"
@@ -16,7 +17,6 @@ import (
 	"gostore/chapter12/dataservice/probe"
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/temp"
-	"gostore/chapter12/notice"
 	"gostore/common/files"
 	"gostore/common/guard"
 	"gostore/common/httpd"

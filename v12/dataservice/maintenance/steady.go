@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/clock"
+	"gostore/chapter12/cluster/clock"
 	"gostore/common/files"
 	"gostore/common/httpd"
 	"gostore/common/peer"

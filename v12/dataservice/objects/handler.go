@@ -12,8 +12,8 @@ import (
 	"net/http"
 	"time"
 
-	"gostore/chapter12/buffers"
 	"gostore/chapter12/dataservice/store"
+	"gostore/chapter12/internal/buffers"
 	"gostore/chapter12/rs"
 	"gostore/common/httpd"
 	"gostore/common/names"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gostore/chapter12/dataservice/store"
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/fresh"
 	"gostore/common/files"
 	"gostore/common/service"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/dataservice/store"
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/fresh"
 	"gostore/common/files"
 	"gostore/common/metrics"
 	"gostore/common/service"

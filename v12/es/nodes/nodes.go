@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/fresh"
 	"gostore/common/service"
 )
 

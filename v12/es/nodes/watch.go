@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/fresh"
 	"gostore/common/service"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/internal/task"
 )
 
 // pollInterval is the time from one poll of the index to the next.

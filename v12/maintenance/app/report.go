@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/verdict"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/health/verdict"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // refreshTimeout is how long a report waits for new facts.

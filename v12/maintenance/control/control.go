@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/fresh"
 )
 
 // retryPause is the pause after a poll that has failed.

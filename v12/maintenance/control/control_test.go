@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/internal/task"
 	"gostore/common/metrics"
 	"gostore/tools/stack/elastic"
 )

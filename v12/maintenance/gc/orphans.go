@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/blobs/objectstream"
 	"gostore/chapter12/es"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/maintenance/inventory"
-	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/peer"

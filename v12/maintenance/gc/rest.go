@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/maintenance/space"
-	"gostore/chapter12/maintenance/task"
 )
 
 // A walk reads all references and the lists of all disks. If it has left no orphan, the next one

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/rs"
 )
 

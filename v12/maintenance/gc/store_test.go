@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/maintenance/changes"
 	"gostore/chapter12/maintenance/rollback"
-	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/httpd"

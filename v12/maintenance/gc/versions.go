@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/lock"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // batchSize is the number of versions that one request removes.

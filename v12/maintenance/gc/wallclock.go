@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"gostore/chapter12/clock"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/cluster/clock"
+	"gostore/chapter12/health/status"
 )
 
 // Other processes note when an upload was used or a version was added, so only a wall clock can

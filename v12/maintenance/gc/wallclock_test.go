@@ -11,9 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/placement"
-	"gostore/chapter12/clock"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/cluster/clock"
+	"gostore/chapter12/cluster/placement"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/rs"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/internal/task"
 )
 
 // Clocks has a clock reading of each data service that has responded, by address. A reading is an

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/apiservice/heartbeat"
-	"gostore/chapter12/apiservice/objectstream"
-	"gostore/chapter12/fresh"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/blobs/objectstream"
+	"gostore/chapter12/cluster/heartbeat"
+	"gostore/chapter12/internal/fresh"
+	"gostore/chapter12/internal/task"
 )
 
 const (

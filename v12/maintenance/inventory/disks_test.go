@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/heartbeat"
-	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/blobs/objectstream"
+	"gostore/chapter12/cluster/heartbeat"
 )
 
 // oneDisk is a store with the data service "a".

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/blobs/objectstream"
 )
 
 // A slow disk must not count as down: maintenance asks for its empty lines, and skips them.

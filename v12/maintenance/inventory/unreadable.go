@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/apiservice/objectstream"
+	"gostore/chapter12/blobs/objectstream"
 	"gostore/common/hash"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/tools/gate"
 )
 

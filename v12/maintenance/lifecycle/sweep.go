@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/changes"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // progressID is the ID of the document that says how far the sweep has got.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gostore/chapter12/buckets"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // uploadRules are the rules of a bucket. While they are held, the uploads that they cover stay.

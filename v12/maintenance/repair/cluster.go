@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"gostore/chapter12/apiservice/objectstream"
-	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/blobs/objectstream"
+	"gostore/chapter12/blobs/plan"
+	"gostore/chapter12/cluster/placement"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/maintenance/inventory"
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/task"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )

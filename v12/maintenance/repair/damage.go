@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/blobs/plan"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/peer"

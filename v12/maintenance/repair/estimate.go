@@ -1,7 +1,7 @@
 package repair
 
 import (
-	"gostore/chapter12/maintenance/plan"
+	"gostore/chapter12/blobs/plan"
 	"gostore/chapter12/rs"
 )
 

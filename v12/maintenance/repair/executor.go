@@ -7,9 +7,9 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"gostore/chapter12/apiservice/placement"
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/blobs/plan"
+	"gostore/chapter12/cluster/placement"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/metrics"

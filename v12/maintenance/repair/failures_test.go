@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/maintenance/plan"
+	"gostore/chapter12/blobs/plan"
 )
 
 // TestReplacedFilesEndFailure checks that a blob does not stay lost after a PUT has replaced its

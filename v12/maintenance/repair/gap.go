@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/health/status"
 )
 
 // A scan takes days, so a machine may reboot meanwhile. The scan skips its shards, but

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"gostore/chapter12/blobs/plan"
 	"gostore/chapter12/es"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/maintenance/inventory"
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/status"
 	"gostore/chapter12/rs"
 	"gostore/common/metrics"
 )

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/apiservice/heartbeat"
-	"gostore/chapter12/apiservice/placement"
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/blobs/plan"
+	"gostore/chapter12/cluster/heartbeat"
+	"gostore/chapter12/cluster/placement"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/rs"
 	"gostore/common/metrics"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gostore/chapter12/maintenance/plan"
+	"gostore/chapter12/blobs/plan"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )

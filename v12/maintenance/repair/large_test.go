@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"gostore/chapter12/apiservice/erasure"
-	"gostore/chapter12/apiservice/objectstream"
-	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/blobs/erasure"
+	"gostore/chapter12/blobs/objectstream"
+	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )

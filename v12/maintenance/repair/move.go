@@ -6,8 +6,8 @@ import (
 	"io"
 	"math"
 
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/blobs/plan"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/rs"
 	"gostore/common/peer"
 )

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"gostore/chapter12/blobs/plan"
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/inventory"
-	"gostore/chapter12/maintenance/plan"
 	"gostore/common/hash"
 )
 

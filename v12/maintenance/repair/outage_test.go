@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
 )

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/maintenance/inventory"
-	"gostore/chapter12/maintenance/task"
 	"gostore/common/hash"
 )
 

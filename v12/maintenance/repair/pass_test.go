@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/blobs/plan"
+	"gostore/chapter12/health/status"
 )
 
 func TestPassesRestoreRedundancy(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"gostore/chapter12/maintenance/plan"
+	"gostore/chapter12/blobs/plan"
 )
 
 // A move can take hours, and a missing shard must not wait for it. So repairs come first, and the

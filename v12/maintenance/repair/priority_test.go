@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/maintenance/plan"
+	"gostore/chapter12/blobs/plan"
 )
 
 // slowMove is how long startSlowly lets the work on one file take.

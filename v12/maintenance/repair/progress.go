@@ -3,8 +3,8 @@ package repair
 import (
 	"math"
 
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/blobs/plan"
+	"gostore/chapter12/health/status"
 )
 
 // progress is the work done since the last count. In a large store the next one may be an hour

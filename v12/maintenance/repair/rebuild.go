@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"gostore/chapter12/apiservice/erasure"
-	"gostore/chapter12/apiservice/placement"
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/blobs/erasure"
+	"gostore/chapter12/blobs/plan"
+	"gostore/chapter12/cluster/placement"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/rs"
 )
 

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/fresh"
-	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/internal/fresh"
+	"gostore/chapter12/internal/task"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/status"
+	"gostore/chapter12/health/status"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )

@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/internal/fresh"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/maintenance/inventory"
-	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/task"
 )
 
 // maxDamaged limits the blobs with corrupt files that are saved with the report, to about 3 MB.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/fresh"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/internal/fresh"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )

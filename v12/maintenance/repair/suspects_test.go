@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/vitals"
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/cluster/vitals"
+	"gostore/chapter12/internal/fresh"
 	"gostore/common/hash"
 )
 

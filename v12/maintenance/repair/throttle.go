@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"gostore/chapter12/chansync"
-	"gostore/chapter12/maintenance/plan"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/blobs/plan"
+	"gostore/chapter12/internal/chansync"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/rs"
 )
 

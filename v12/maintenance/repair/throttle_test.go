@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/maintenance/plan"
+	"gostore/chapter12/blobs/plan"
 )
 
 func TestEachDataServiceHasItsRate(t *testing.T) {

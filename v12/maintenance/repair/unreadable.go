@@ -3,8 +3,8 @@ package repair
 import (
 	"slices"
 
+	"gostore/chapter12/blobs/plan"
 	"gostore/chapter12/maintenance/inventory"
-	"gostore/chapter12/maintenance/plan"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )

@@ -15,10 +15,10 @@ import (
 	"slices"
 	"time"
 
-	"gostore/chapter12/chansync"
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/internal/chansync"
+	"gostore/chapter12/internal/task"
 	"gostore/common/hash"
 )
 

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/apiservice/heartbeat"
+	"gostore/chapter12/cluster/heartbeat"
 	"gostore/chapter12/es"
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/fresh"
 )
 
 const (

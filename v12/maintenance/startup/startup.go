@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/maintenance/task"
+	"gostore/chapter12/internal/task"
 	"gostore/common/httpd"
 )
 

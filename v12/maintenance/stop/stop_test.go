@@ -6,12 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/heartbeat"
-	"gostore/chapter12/apiservice/vitals"
+	"gostore/chapter12/cluster/heartbeat"
+	"gostore/chapter12/cluster/vitals"
+	"gostore/chapter12/health/servers"
+	"gostore/chapter12/health/status"
+	"gostore/chapter12/health/verdict"
 	"gostore/chapter12/maintenance/repair"
-	"gostore/chapter12/maintenance/servers"
-	"gostore/chapter12/maintenance/status"
-	"gostore/chapter12/maintenance/verdict"
 )
 
 // TestAPIServices checks that a stop neither takes the last API service, nor ignores what they know.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"gostore/chapter12/apiservice/placement"
+	"gostore/chapter12/cluster/placement"
+	"gostore/chapter12/health/verdict"
 	"gostore/chapter12/maintenance/repair"
-	"gostore/chapter12/maintenance/verdict"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
 )

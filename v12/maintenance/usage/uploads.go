@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/buckets"
 )
 
 // addMultipart adds the parts of open multipart uploads to the bytes of some buckets.

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/maintenance/lifecycle"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/quota"
 )
 
 // maxReuse is how long a bucket counts as unchanged. No search finds a document that an operator has

@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/buckets"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
 	"gostore/chapter12/maintenance/lifecycle"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/tenants/buckets"
+	"gostore/chapter12/tenants/quota"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/tools/stack/elastic"

@@ -13,10 +13,10 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/fresh"
+	"gostore/chapter12/internal/fresh"
+	"gostore/chapter12/internal/task"
 	"gostore/chapter12/maintenance/space"
-	"gostore/chapter12/maintenance/task"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/tenants/quota"
 	"gostore/common/metrics"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/task"
-	"gostore/chapter12/quota"
+	"gostore/chapter12/internal/task"
+	"gostore/chapter12/tenants/quota"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/service"
