@@ -15,6 +15,7 @@ import (
 
 	"gostore/tools/chapterdiff/step"
 	"gostore/tools/ci"
+	"gostore/tools/cluster"
 )
 
 // TestPage opens the page of every chapter, and puts and gets an object. It tries each feature in the chapter that
@@ -106,11 +107,6 @@ func visit(t *testing.T, s *setup, chapter string, due func(needs string) bool) 
 	if !has(chapter, "apiservice") {
 		t.Run("KillServer", func(t *testing.T) { killServer(p.in(t)) })
 	}
-}
-
-func has(chapter, path string) bool {
-	_, err := os.Stat(filepath.Join(repository, chapter, path))
-	return err == nil
 }
 
 // in returns the tab for a subtest.
@@ -273,3 +269,5 @@ func withoutToken(p *tab) {
 	p.do(chromedp.WaitVisible(chromedp.CSS("#readonly")))
 	p.waits(`document.querySelector("#put button").disabled && document.querySelector('[data-key="get photo"]').disabled`)
 }
+
+func has(chapter, path string) bool { return cluster.Has(filepath.Join(repository, chapter), path) }

@@ -9,7 +9,7 @@ import (
 )
 
 // HasAdmin reports whether a chapter has the operator's command, which can recover lost metadata.
-func HasAdmin(chapter string) bool { return has(chapter, "admin") }
+func HasAdmin(chapter string) bool { return Has(chapter, "admin") }
 
 // Admin returns the operator's command with the settings of this store. The caller runs it.
 func (c *Cluster) Admin(ctx context.Context, args ...string) *Cmd {

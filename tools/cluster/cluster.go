@@ -99,19 +99,25 @@ type Cluster struct {
 
 // Single reports whether a chapter is one program, without API and data services.
 // It needs no servers.
-func Single(chapter string) bool { return !has(chapter, "apiservice") }
+func Single(chapter string) bool { return !Has(chapter, "apiservice") }
 
 // BrokerOnly reports whether a chapter works without Elasticsearch.
-func BrokerOnly(chapter string) bool { return !has(chapter, "apiservice/versions") }
+func BrokerOnly(chapter string) bool { return !Has(chapter, "apiservice/versions") }
 
 // HasMaintenance reports whether a chapter has a program that maintains the store.
-func HasMaintenance(chapter string) bool { return has(chapter, "maintenance") }
+func HasMaintenance(chapter string) bool { return Has(chapter, "maintenance") }
 
 // Grows reports whether a chapter moves shards to new data services.
-func Grows(chapter string) bool { return has(chapter, "apiservice/members") }
+func Grows(chapter string) bool { return Has(chapter, "apiservice/members") }
 
-func has(chapter, dir string) bool {
-	_, err := os.Stat(filepath.Join(chapter, dir))
+// Has reports whether a chapter has the feature that a file or directory of the course stands for.
+// Chapter 12 has all features, but its own layout.
+func Has(chapter, path string) bool {
+	return exists(filepath.Join(chapter, path)) || exists(filepath.Join(chapter, "journal"))
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
 	return err == nil
 }
 
@@ -305,7 +311,7 @@ func (c *Cluster) AddData(address string, env ...string) (*Process, error) {
 // because somebody may have started a data service by hand.
 func (c *Cluster) nextDataNumber() int {
 	n := len(c.Data) + 1
-	for has(c.cfg.Dir, strconv.Itoa(n)) {
+	for exists(filepath.Join(c.cfg.Dir, strconv.Itoa(n))) {
 		n++
 	}
 	return n

@@ -14,14 +14,14 @@ import (
 )
 
 // HasS3 reports whether a chapter's API services speak S3 too.
-func HasS3(chapter string) bool { return has(chapter, "apiservice/s3") }
+func HasS3(chapter string) bool { return Has(chapter, "apiservice/s3") }
 
 // HasAccounts reports whether a chapter stores accounts besides the root account. The operator's
 // command manages them.
 func HasAccounts(chapter string) bool { return HasAdmin(chapter) }
 
 // CreatesBuckets reports whether a chapter's API services create the buckets of S3_BUCKETS.
-func CreatesBuckets(chapter string) bool { return has(chapter, "apiservice/s3/initial.go") }
+func CreatesBuckets(chapter string) bool { return Has(chapter, "apiservice/s3/initial.go") }
 
 // AccountsKey is the default of Config.AccountsKey. Everybody knows it, so it is only for tests.
 const AccountsKey = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"

@@ -59,21 +59,21 @@ func featuresOf(chapter string) features {
 	return features{
 		Broker:   !cluster.Single(chapter),
 		Versions: !cluster.Single(chapter) && !cluster.BrokerOnly(chapter),
-		Temp:     has(chapter, "dataservice/temp"),
-		Shards:   has(chapter, "rs"),
+		Temp:     cluster.Has(chapter, "dataservice/temp"),
+		Shards:   cluster.Has(chapter, "rs"),
 
-		Uploads:     has(chapter, "apiservice/uploads"),
-		Compression: has(chapter, "rs/table.go"),
+		Uploads:     cluster.Has(chapter, "apiservice/uploads"),
+		Compression: cluster.Has(chapter, "rs/table.go"),
 		Maintenance: cluster.HasMaintenance(chapter),
-		Copies:      has(chapter, "apiservice/placement/homes.go"),
+		Copies:      cluster.Has(chapter, "apiservice/placement/homes.go"),
 		S3:          cluster.HasS3(chapter),
 		Growth:      cluster.Grows(chapter),
 		Journal:     cluster.HasAdmin(chapter),
 	}
 }
 
-func has(chapter, path string) bool {
-	_, err := os.Stat(filepath.Join(chapter, path))
+func has(dir, path string) bool {
+	_, err := os.Stat(filepath.Join(dir, path))
 	return err == nil
 }
 
