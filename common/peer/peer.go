@@ -39,6 +39,9 @@ const (
 // StoreHeader carries the identity of the store that sends a request.
 const StoreHeader = "Gostore-Store"
 
+// FormatHeader carries the format number of the sender, from chapter 12 on.
+const FormatHeader = "Gostore-Format"
+
 // MaxAnswer is the maximum length of a response that is not an object, in bytes.
 const MaxAnswer = 1 << 10
 
@@ -51,6 +54,8 @@ type Client struct {
 	// Store returns the identity of the store that sends the requests. Set it before the first
 	// request.
 	Store func(ctx context.Context) (string, error)
+	// Format is the value of FormatHeader, or "" to send none. Set it before the first request.
+	Format string
 	// Dial opens connections. Set it before the first request, or leave it nil for the real network.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
@@ -159,6 +164,9 @@ func (c *Client) send(request *http.Request, timeout time.Duration) (*http.Respo
 			return nil, failUnsent(request, err)
 		}
 		request.Header.Set(StoreHeader, store)
+	}
+	if c.Format != "" {
+		request.Header.Set(FormatHeader, c.Format)
 	}
 
 	watchdog := c.startWatchdog(request.Context(), request.URL.Host, timeout)

@@ -63,9 +63,8 @@ type Config struct {
 	// FormatAge is how long a check of the index's format counts. If it is 0, each write costs one
 	// more request.
 	FormatAge time.Duration
-	// AcceptsTooNew makes New succeed on an index of a higher format. Ready and all writes still
-	// fail.
-	AcceptsTooNew bool
+	// Upgrades lets the client use an index of a lower format. It is for the commands that raise it.
+	Upgrades bool
 }
 
 // Client stores metadata. It is safe for concurrent use. Its methods return ErrUnreachable if
@@ -83,6 +82,7 @@ type Client struct {
 
 	maxTableBlobs int
 
+	upgrades     bool
 	formatAge    time.Duration
 	formatSeenAt atomic.Pointer[time.Time] // when the index last had our format, or nil
 
@@ -168,6 +168,7 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 		listings:   elasticClient,
 
 		maxTableBlobs: int(cmp.Or(cfg.TableBytes, defaultTableBytes) / bytesPerBlob),
+		upgrades:      cfg.Upgrades,
 		formatAge:     cfg.FormatAge,
 
 		listReadPermits:  make(chan struct{}, maxListReads),
@@ -189,8 +190,8 @@ func New(cfg Config, stats *metrics.Set, log *slog.Logger) (*Client, error) {
 	// Ready creates the index of a new store, or checks the existing one. If it fails for a reason
 	// that may pass, its error has a RetryAfter, and a later request tries again.
 	err = c.Ready(context.Background())
-	if cfg.AcceptsTooNew && errors.Is(err, ErrTooNew) {
-		return c, nil
+	if errors.Is(err, ErrTooOld) {
+		log.Warn("waiting for the upgrade", "reason", err)
 	}
 	if httpErr, ok := errors.AsType[*httpd.Error](err); ok && httpErr.RetryAfter == 0 {
 		c.Close()
@@ -277,6 +278,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	// Elasticsearch shows this header in its list of tasks and in its slow logs.
 	r.Header.Set("X-Opaque-Id", requestid.Of(r.Context()))
 	expireBodyAtDeadline(r)
+	skipDefaultPipeline(r)
 
 	response, err := t.next.RoundTrip(r)
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/olivere/elastic/v7"
+
+	"gostore/chapter12/format"
 )
 
 // An index is created only once. If it is lost later, an empty one must not take its place: clients
@@ -25,8 +27,8 @@ import (
 const (
 	indexFormat = `{
 		"settings": {
-			"number_of_shards": %d, "auto_expand_replicas": "0-1", "default_pipeline": "_none",
-			"translog.durability": "request"
+			"number_of_shards": %d, "auto_expand_replicas": "0-1", "translog.durability": "request",
+			"default_pipeline": "_none", "final_pipeline": "_none"
 		},
 		"mappings": {"_meta": %s, "dynamic": false, "properties": %s}
 	}`
@@ -34,12 +36,13 @@ const (
 )
 
 // OpenSearch does not know allow_auto_create. There the template sends writes through a pipeline
-// that does not exist, so they fail before they can create the index. indexFormat overrides this
-// setting, and a restored snapshot brings its own.
+// that does not exist, so they fail before they can create the index. It is the final pipeline,
+// because our writes skip the default one. indexFormat overrides this setting, and a restored snapshot
+// brings its own.
 const (
 	missingPipeline          = "gostore-index-is-lost"
 	openSearchTemplateFormat = `{
-		"index_patterns": [%q], "priority": 1000, "template": {"settings": {"default_pipeline": %q}}
+		"index_patterns": [%q], "priority": 1000, "template": {"settings": {"final_pipeline": %q}}
 	}`
 )
 
@@ -59,7 +62,7 @@ func (c *Client) createIndexIfNew(ctx context.Context, name, fields string) erro
 
 	meta := IndexMeta{Store: rand.Text()}
 	if name == c.index {
-		meta.Format = Format // a new store has no machines of earlier releases
+		meta.Format = format.Current
 	}
 
 	const numShards = 1

@@ -77,6 +77,8 @@ func convertError(action string, err error) error {
 		return ErrExists
 	case errors.Is(err, ErrTooNew):
 		return ErrTooNew
+	case errors.Is(err, ErrTooOld):
+		return ErrTooOld
 	case errors.Is(err, errAddTimeout):
 		return errAddTimeout
 	case isRefusal:

@@ -3,73 +3,65 @@ package es
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/olivere/elastic/v7"
 
-	"gostore/chapter12/jsonfields"
+	"gostore/chapter12/format"
+	"gostore/common/httpd"
 )
 
-// A release raises the format of the index before it stores something that earlier ones would harm,
-// such as a lock on a version. A later release may do that at any time. So a client checks the format
-// before each write, and thus after the reads that have led to that write.
+// The format of an index can change under a running program: an upgrade raises it, and a restored
+// snapshot may lower it. So a client checks it before each write, and thus after the reads that have
+// led to that write.
 
-// The formats of the index and the journal.
-const (
-	FirstFormat = 1
-	LockFormat  = 2 // versions and buckets may have locks
-
-	// Format is the highest that this release knows, and that of a new store.
-	Format = LockFormat
+// ErrTooNew and ErrTooOld mean that the store has another format. They carry an HTTP status. A
+// program waits for the upgrade of an old store, but can never use a newer one.
+var (
+	ErrTooNew = unusableIndex("the store has the format of a later release: upgrade this machine")
+	ErrTooOld = httpd.Unavailable("the store has the format of an earlier release: stop the programs of " +
+		`that release, and run "gostore-admin upgrade": see "Upgrade" in docs/operations.md`)
 )
 
-// ErrTooNew means that the index or the journal has a higher format. It carries an HTTP status.
-var ErrTooNew = unusableIndex("the store has the format of a later release: upgrade this machine")
+// IsOtherFormat reports whether err is ErrTooNew or ErrTooOld.
+func IsOtherFormat(err error) bool {
+	return errors.Is(err, ErrTooNew) || errors.Is(err, ErrTooOld)
+}
 
-// CheckFormat returns ErrTooNew if the index has a higher format now. A missing index has none.
+// CheckFormat returns ErrTooNew or ErrTooOld if the index has another format now.
 func (c *Client) CheckFormat(ctx context.Context) error {
-	_, err := c.describeIndices(ctx, c.index)
-	if elastic.IsNotFound(err) {
-		return nil
-	}
-	return convertError("show the index "+c.index, err)
+	return convertError("show the index "+c.index, c.checkFormat(ctx))
 }
 
-// CurrentFormat returns the format that the index has now.
-func (c *Client) CurrentFormat(ctx context.Context) (int, error) {
+func (c *Client) checkFormat(ctx context.Context) error {
 	indices, err := c.describeIndices(ctx, c.index)
-	if err != nil {
-		return 0, convertError("show the index "+c.index, err)
+	if elastic.IsNotFound(err) {
+		return nil // a write creates the index, recovers it, or fails by itself
 	}
-
-	realName, err := onlyIndex(c.index, indices)
-	if err != nil {
-		return 0, err
+	if c.isTooOld(indices) {
+		return ErrTooOld
 	}
-	return max(indices[realName].Mappings.Meta.Format, FirstFormat), nil
+	return err
 }
 
-// RaiseFormat gives the index a format, unless it has that or a higher one.
-func (ix Indices) RaiseFormat(ctx context.Context, format int) error {
-	state, err := ix.State(ctx)
-	if err != nil {
-		return err
-	}
-	if state.Outdated {
-		return ErrOutdated
-	}
-	if state.Format >= format {
-		return nil
+// isTooOld reports whether the client must leave one of these indices of versions alone.
+func (c *Client) isTooOld(indices map[string]indexInfo) bool {
+	if c.upgrades {
+		return false
 	}
 
-	// Use the real name, so that an index which has replaced this one keeps its own label.
-	state.Format = format
-	return state.client.Indices().SetMeta(ctx, state.IndexMeta)
+	for _, info := range indices {
+		if info.Mappings.Meta.Format < format.Current && !info.createdByWrite() {
+			return true
+		}
+	}
+	return false
 }
 
-// admitRequest returns an error if a request is a write, and the format may be too high for it. The
+// admitRequest returns an error if a request is a write, and the index may have another format. The
 // transport calls it, so no write can forget the check.
 func (c *Client) admitRequest(r *http.Request) error {
 	if isRead(r) {
@@ -80,12 +72,7 @@ func (c *Client) admitRequest(r *http.Request) error {
 	if c.formatAge > 0 && seenAt != nil && !IsPast(seenAt.Add(c.formatAge)) {
 		return nil
 	}
-
-	_, err := c.describeIndices(r.Context(), c.index)
-	if elastic.IsNotFound(err) {
-		return nil // the write creates the index, recovers it, or fails by itself
-	}
-	return err // the method that has sent the write converts it
+	return c.checkFormat(r.Context()) // the method that has sent the write converts the error
 }
 
 // isRead reports whether a request to Elasticsearch changes neither a document nor an index.
@@ -103,56 +90,45 @@ func isRead(r *http.Request) bool {
 	return false
 }
 
-// noteFormat records the result of a request for the client's index that was sent at a time.
-func (c *Client) noteFormat(sentAt time.Time, err error) {
-	if err == nil {
+// noteFormat records whether a request for the client's index, sent at a time, has found our format.
+func (c *Client) noteFormat(sentAt time.Time, isOurs bool) {
+	if isOurs {
 		c.formatSeenAt.Store(&sentAt)
 	} else {
 		c.formatSeenAt.Store(nil)
 	}
 }
 
+// storedMeta is an IndexMeta as the mapping has it.
+type storedMeta struct {
+	plainMeta
+
+	// Fence keeps out the programs before release 1.1.1, which ignore the format. They match the names
+	// of fields in any case, so they take this one for "store", and fail because it is not a string.
+	Fence bool `json:"STORE,omitempty"`
+}
+
 // plainMeta is an IndexMeta without its methods for JSON.
 type plainMeta IndexMeta
 
 // UnmarshalJSON implements json.Unmarshaler. It returns ErrTooNew for a higher format, so every
-// request that reads a mapping is a check of the format.
+// request that reads a mapping checks for that.
 func (m *IndexMeta) UnmarshalJSON(data []byte) error {
 	// The format comes first: in another one, the other fields may have other types.
-	var stored struct{ Format int }
-	if err := json.Unmarshal(data, &stored); err != nil || stored.Format > Format {
+	var first struct{ Format int }
+	if err := json.Unmarshal(data, &first); err != nil || first.Format > format.Current {
 		return ErrTooNew // a format that is not a whole number is not ours either
 	}
 
-	var known plainMeta
-	if err := json.Unmarshal(data, &known); err != nil {
+	var stored storedMeta
+	if err := json.Unmarshal(data, &stored); err != nil {
 		return err
 	}
-	others, err := jsonfields.FindUnknown(data, known)
-	if err != nil {
-		return err
-	}
-
-	*m = IndexMeta(known)
-	m.others = others
+	*m = IndexMeta(stored.plainMeta)
 	return nil
 }
 
 // MarshalJSON implements json.Marshaler.
 func (m IndexMeta) MarshalJSON() ([]byte, error) {
-	return m.others.Marshal(plainMeta(m))
-}
-
-// AfterRecovery returns what the index notes after a recovery. It keeps the unknown fields of m, and
-// its format if that is higher than the journal's, unless m belongs to another store.
-func (m IndexMeta) AfterRecovery(store string, epoch int64, journalFormat int) IndexMeta {
-	recovered := IndexMeta{Store: store, Epoch: epoch}
-	if m.Store == store {
-		recovered.Format = m.Format
-		recovered.others = m.others
-	}
-	if journalFormat > FirstFormat {
-		recovered.Format = max(recovered.Format, journalFormat)
-	}
-	return recovered
+	return json.Marshal(storedMeta{plainMeta: plainMeta(m), Fence: m.Format == format.Current})
 }

@@ -22,8 +22,8 @@ func TestLaterFormat(t *testing.T) {
 	client := s.client(t)
 
 	for _, meta := range []string{
-		`{"store":"s","format":3}`,
-		`{"store":"s","format":3,"outdated":true}`,
+		`{"store":"s","format":4}`,
+		`{"store":"s","format":4,"outdated":true}`,
 		`{"epoch":"of another type","format":1000}`,
 		`{"store":"s","format":"2"}`,
 		`{"store":"s","format":1.5}`,
@@ -34,14 +34,19 @@ func TestLaterFormat(t *testing.T) {
 		require.Equal(t, es.ErrTooNew, errorOf(s.newClient()), meta)
 	}
 
-	for _, meta := range []string{`{"store":"s"}`, `{"store":"s","format":1,"new":{}}`} {
+	for _, meta := range []string{`{"store":"s","format":3}`, `{"store":"s","format":3,"STORE":true}`} {
 		s.setMeta(t, meta)
 		require.NoError(t, client.Ready(t.Context()), meta)
 	}
 }
 
-// TestNoWriteAfterLaterFormat raises the format between the reads and the writes of a client.
-func TestNoWriteAfterLaterFormat(t *testing.T) {
+// TestNoWriteWithOtherFormat changes the format between the reads and the writes of a client.
+func TestNoWriteWithOtherFormat(t *testing.T) {
+	t.Run("later", func(t *testing.T) { requireNoWrite(t, `{"store":"s","format":4}`, es.ErrTooNew) })
+	t.Run("earlier", func(t *testing.T) { requireNoWrite(t, `{"store":"s","format":2}`, es.ErrTooOld) })
+}
+
+func requireNoWrite(t *testing.T, meta string, want error) {
 	s := newServer(t)
 	ctx := t.Context()
 	client := s.client(t)
@@ -52,7 +57,7 @@ func TestNoWriteAfterLaterFormat(t *testing.T) {
 	staging, err := indices.CreateStaging(ctx, es.IndexMeta{Store: "s"}, 1, "")
 	require.NoError(t, err)
 
-	s.setMeta(t, `{"store":"s","format":3}`)
+	s.setMeta(t, meta)
 	before := s.send(t, http.MethodGet, "/@*", "")
 	stored := s.send(t, http.MethodGet, "/@/_doc/x_1", "")
 
@@ -67,12 +72,12 @@ func TestNoWriteAfterLaterFormat(t *testing.T) {
 		"label staging": staging.Indices().SetMeta(ctx, es.IndexMeta{Store: "t"}),
 		"publish":       indices.Publish(ctx, staging, s.index),
 	} {
-		require.ErrorIs(t, err, es.ErrTooNew, name)
+		require.ErrorIs(t, err, want, name)
 	}
 	require.JSONEq(t, before, s.send(t, http.MethodGet, "/@*", ""))
 	require.JSONEq(t, stored, s.send(t, http.MethodGet, "/@/_doc/x_1", ""))
 
-	s.setMeta(t, `{"store":"s"}`)
+	s.setMeta(t, `{"store":"s","format":3}`)
 	require.NoError(t, client.RemoveVersions(ctx, version))
 }
 
@@ -82,7 +87,7 @@ func TestFormatAge(t *testing.T) {
 	client := clientWithLog(t, es.Config{URL: s.url, Index: s.index, FormatAge: time.Hour}, io.Discard)
 	document := client.Document("any")
 
-	s.setMeta(t, `{"store":"s","format":3}`)
+	s.setMeta(t, `{"store":"s","format":4}`)
 	require.NoError(t, document.Overwrite(t.Context(), struct{}{}), "the write has cost another request")
 
 	require.ErrorIs(t, client.Ready(t.Context()), es.ErrTooNew)

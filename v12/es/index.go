@@ -118,8 +118,8 @@ func (c *Client) openIndex(ctx context.Context, name, fields string) (indexInfo,
 	if err := c.checkMapping(name, info); err != nil {
 		return indexInfo{}, err
 	}
-	if err := c.addMissingFields(ctx, name, fields, info); err != nil {
-		return indexInfo{}, convertError("add fields to the mapping of "+name, err)
+	if name == c.index && c.isTooOld(indices) {
+		return indexInfo{}, ErrTooOld
 	}
 
 	if !openedBefore {
@@ -139,28 +139,6 @@ func (c *Client) mayCreate(name string) bool {
 	return c.role == createsIndex
 }
 
-// addMissingFields makes those fields searchable that the index of an earlier chapter lacks.
-func (c *Client) addMissingFields(ctx context.Context, name, fields string, info indexInfo) error {
-	var wanted map[string]any
-	if err := json.Unmarshal([]byte(fields), &wanted); err != nil {
-		return err
-	}
-
-	missing := map[string]any{}
-	for field, definition := range wanted {
-		if !info.hasField(field) {
-			missing[field] = definition
-		}
-	}
-	if len(missing) == 0 {
-		return nil
-	}
-
-	mapping := map[string]any{"properties": missing}
-	_, err := c.es.PutMapping().Index(name).BodyJson(mapping).Do(ctx)
-	return err
-}
-
 // describeIndices returns the index with this name or, if the name is an alias, the indices behind
 // it. The keys are their real names. It returns ErrTooNew if one of them has a higher format.
 func (c *Client) describeIndices(ctx context.Context, name string) (map[string]indexInfo, error) {
@@ -169,7 +147,7 @@ func (c *Client) describeIndices(ctx context.Context, name string) (map[string]i
 	var indices map[string]indexInfo
 	err := c.requestJSON(ctx, http.MethodGet, "/"+name, &indices)
 	if name == c.index {
-		c.noteFormat(sentAt, err)
+		c.noteFormat(sentAt, err == nil && !c.isTooOld(indices))
 	}
 	if err != nil {
 		return nil, err
@@ -200,7 +178,7 @@ func onlyIndex(name string, indices map[string]indexInfo) (string, error) {
 	return realNames[0], nil
 }
 
-// checkMapping returns an error if this chapter cannot use an index.
+// checkMapping returns an error if an index cannot be used, whatever its format.
 func (c *Client) checkMapping(name string, info indexInfo) error {
 	holdsVersions := name == c.index
 	nameIsKeyword := info.Mappings.Properties["name"].Type == "keyword"
@@ -216,7 +194,7 @@ func (c *Client) checkMapping(name string, info indexInfo) error {
 			"index %s stores names as analysed text, not as keywords: set ES_INDEX to another name", name)
 	}
 	if holdsVersions && !info.hasField("blobs") {
-		// From chapter 8 on, maintenance removes the blobs that no version lists.
+		// Maintenance removes the blobs that no version lists.
 		return unusableIndex(
 			"index %s belongs to chapter 5 or earlier: its versions do not list their blobs", name)
 	}

@@ -9,8 +9,6 @@ import (
 	"slices"
 
 	"github.com/olivere/elastic/v7"
-
-	"gostore/chapter12/jsonfields"
 )
 
 // Elasticsearch divides an index into shards. Each shard numbers its writes, and a document carries
@@ -191,13 +189,11 @@ func (s State) Equal(other State) bool {
 // IndexMeta is what the store notes in the mapping of an index.
 type IndexMeta struct {
 	Store    string `json:"store"`              // the identity of the store
-	Format   int    `json:"format,omitempty"`   // 0 stands for FirstFormat
+	Format   int    `json:"format,omitempty"`   // 0 stands for format.First
 	Epoch    int64  `json:"epoch,omitempty"`    // rises with every recovery of the index
 	Outdated bool   `json:"outdated,omitempty"` // a recovery has taken it out of service
 	Accepted bool   `json:"accepted,omitempty"` // the operator has chosen to keep an outdated index
 	Staging  bool   `json:"draft,omitempty"`    // a recovery is filling it
-
-	others jsonfields.Unknown // the fields of later releases
 }
 
 // State returns the state of the index, even if the index is outdated. The error wraps ErrLost if

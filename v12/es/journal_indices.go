@@ -29,6 +29,7 @@ func (ix Indices) WithIndex(index string) *Client {
 	other := &Client{
 		index:            index,
 		role:             trustsIndex,
+		upgrades:         true, // the shared transport checks the format of the store's index
 		log:              ix.client.log,
 		cluster:          ix.client.cluster,
 		httpClient:       ix.client.httpClient,
@@ -44,8 +45,7 @@ func (ix Indices) WithIndex(index string) *Client {
 	return other
 }
 
-// SetMeta replaces what the store has noted in the mapping of the index. Derive meta from the
-// index's State, so that the fields which this release does not know stay.
+// SetMeta replaces what the store has noted in the mapping of the index.
 func (ix Indices) SetMeta(ctx context.Context, meta IndexMeta) error {
 	mapping := map[string]any{"_meta": meta}
 	_, err := ix.client.es.PutMapping().Index(ix.Name()).BodyJson(mapping).Do(ctx)

@@ -2,31 +2,33 @@ package journal
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/format"
 )
 
-// A segment has the format of the index that it was read from, and so has the pointer to it. So the
-// format survives the index. A segment of a higher format is not damaged, and must never be skipped
-// like one: a recovery would build an index that lacks the format, and all that was written since.
+// Each segment and each pointer has the format of the program that wrote it, so the format survives
+// the index. Lower formats are read like ours. A segment of a higher one is not damaged, and must never
+// be skipped like one: a recovery would build an index that lacks all that was written since.
 
-// followFormat gives a new segment the format of the index, and reports whether that is a change. It
-// must not simply get ours: until the operator raises the format, earlier releases share the journal.
-func (h *Head) followFormat(index es.State) (hasChanged bool) {
-	previous := h.Format
-	h.Format = max(previous, index.Format, es.FirstFormat)
-	return h.Format != previous
+// HasEarlierFormat reports whether the index, or else the journal, is from before the last upgrade.
+// A recovery then upgrades the store.
+func (r *Recovery) HasEarlierFormat() bool {
+	if r.hasOldIndex() {
+		return r.old.Format < format.Current
+	}
+	return r.newest.Format < format.Current
 }
 
-// highestFormat returns the highest format that any pointer has.
-func highestFormat(pointers map[string]Head) int {
-	highest := es.FirstFormat
-	for _, head := range pointers {
-		highest = max(highest, head.Format)
+// prepareUpgrade does what an upgrade would do before the recovery sets the format.
+func (r *Recovery) prepareUpgrade(ctx context.Context) error {
+	if !r.HasEarlierFormat() {
+		return nil
 	}
-	return highest
+	return r.metadata.Indices().PrepareUpgrade(ctx)
 }
 
 // checkSegmentFormat returns an error unless an encoded segment has a format that this release knows.
@@ -37,11 +39,11 @@ func checkSegmentFormat(content []byte) error {
 		return err
 	}
 
-	if first.Format > es.Format {
+	if first.Format > format.Current {
 		return fmt.Errorf("a segment of the journal has format %d: %w", first.Format, es.ErrTooNew)
 	}
-	if first.Format < es.FirstFormat {
-		return fmt.Errorf("the segment has format %d, want %d to %d", first.Format, es.FirstFormat, es.Format)
+	if first.Format < format.First {
+		return fmt.Errorf("the segment has format %d, want %d to %d", first.Format, format.First, format.Current)
 	}
 	return nil
 }
@@ -50,8 +52,10 @@ func checkSegmentFormat(content []byte) error {
 // One is enough: the other data services that have it may be down, and its segment may be
 // unreadable.
 func checkPointerFormats(pointers map[string]Head) error {
-	if format := highestFormat(pointers); format > es.Format {
-		return fmt.Errorf("the journal has format %d: %w", format, es.ErrTooNew)
+	for _, head := range pointers {
+		if head.Format > format.Current {
+			return fmt.Errorf("the journal has format %d: %w", head.Format, es.ErrTooNew)
+		}
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ const minBytesAfter = 64 << 10
 // Elasticsearch divides an index into shards, and each shard gives its writes a rising number,
 // _seq_no.
 type Head struct {
-	Format int `json:"format,omitempty"` // of the index and the segment; pointers of 1.1.0 lack it
+	Format int `json:"format,omitempty"` // pointers of release 1.1.0 lack it
 
 	Number   int64     `json:"number"`
 	Blob     es.Blob   `json:"blob,omitzero"`     // of this segment

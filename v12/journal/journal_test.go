@@ -444,7 +444,7 @@ func TestNamesForgeNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, s.changes, decoded.changes)
 	require.NotEqual(t, decoded.Salt, new(segment).next(time.Time{}).Salt)
-	_, err = decode([]byte(`{"format":3}`))
+	_, err = decode([]byte(`{"format":4}`))
 	require.ErrorContains(t, err, "format 3")
 	require.ErrorIs(t, err, es.ErrTooNew)
 }

@@ -34,7 +34,6 @@ type source interface {
 // segment also moves the cursors of s.
 func (s *segment) next(now time.Time) segment {
 	head := s.Head
-	head.Format = max(head.Format, es.FirstFormat) // see followFormat
 	head.Number++
 	head.Previous = s.Blob
 	head.Blob = es.Blob{}

@@ -11,6 +11,7 @@ import (
 
 	"gostore/chapter12/cluster/clock"
 	"gostore/chapter12/es"
+	"gostore/chapter12/format"
 )
 
 // A recovery replays the segments of the journal, the blobs that record the changes of the index.
@@ -88,7 +89,6 @@ type Recovery struct {
 	metadata *es.Client
 	options  Options
 	newest   segment
-	format   int          // of the journal
 	old      es.State     // of the index that has the store's name; the zero value if there is none
 	newMeta  es.IndexMeta // the store, the epoch and the format of the new index
 	counter  es.Counter   // of the new index
@@ -156,6 +156,10 @@ func (r *Recovery) Run(ctx context.Context) error {
 		return err
 	}
 	r.Index = staging.Indices().Name()
+
+	if err := r.prepareUpgrade(ctx); err != nil {
+		return err
+	}
 
 	// Until now the index was marked as staging, so that another recovery would delete it, and only
 	// one of the two could publish its index.
@@ -331,7 +335,6 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string, 
 		return nil, err
 	}
 
-	format := highestFormat(pointers) // even one that is dropped now may be right
 	droppedErr := disks.dropUnconfirmed(ctx, pointers)
 	if errors.Is(droppedErr, es.ErrTooNew) {
 		return nil, droppedErr
@@ -357,7 +360,6 @@ func Find(ctx context.Context, disks *Disks, metadata *es.Client, store string, 
 		metadata:     metadata,
 		options:      options,
 		newest:       newest,
-		format:       max(format, newest.Format),
 	}
 
 	indexCounter, err := r.loadOldIndex(ctx)
@@ -387,7 +389,7 @@ func (r *Recovery) examineOldIndex(head Head, diskCounters map[string]int64, ind
 	// The index records only the part of the store's ID after the last slash.
 	lastSlash := strings.LastIndex(r.Store, "/")
 	storeID := r.Store[lastSlash+1:]
-	r.newMeta = r.old.AfterRecovery(storeID, epoch, r.format)
+	r.newMeta = es.IndexMeta{Store: storeID, Format: format.Current, Epoch: epoch}
 
 	isBehind := indexCounter.Value < onDisks || head.hasMovedOn(indexCounter)
 	r.hasNewestCounter = !isLost && r.old.Store == storeID && !isBehind
@@ -423,6 +425,9 @@ func (r *Recovery) AcceptRollback(ctx context.Context) error {
 
 	oldClient := r.metadata.Indices().WithIndex(r.old.Name)
 	if err := oldClient.Indices().UnblockWrites(ctx); err != nil {
+		return err
+	}
+	if err := r.prepareUpgrade(ctx); err != nil {
 		return err
 	}
 	if err := r.fillGapsOfOldIndex(ctx, oldClient); err != nil {

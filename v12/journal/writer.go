@@ -3,13 +3,13 @@ package journal
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/format"
 	"gostore/chapter12/internal/chansync"
 	"gostore/chapter12/internal/fresh"
 	"gostore/common/hash"
@@ -133,7 +133,8 @@ func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State, only
 		return false, err
 	}
 
-	if s.followFormat(index) {
+	if s.Format != format.Current { // the first segment after an upgrade is stored even if it is empty
+		s.Format = format.Current
 		hasChanges = true
 	}
 
@@ -154,9 +155,6 @@ func (w *Writer) checkIndex(ctx context.Context, before es.State, hasChanges boo
 	now, err := w.Metadata.Indices().State(ctx)
 	if err != nil {
 		return err
-	}
-	if now.Format != before.Format { // the segment may have locks already, so begin again
-		return fmt.Errorf("the format has changed while the journal read the index: %w", es.ErrConflict)
 	}
 	if now.IndexMeta != before.IndexMeta || !slices.Equal(now.Histories, before.Histories) {
 		return errors.New("the index was replaced while the journal read it")

@@ -31,6 +31,9 @@ func (t *template) appliesTo(index string) bool {
 	return slices.ContainsFunc(t.Patterns, func(pattern string) bool { return fits(pattern, index) })
 }
 
+// noPipeline is the name that turns an ingest pipeline off.
+const noPipeline = "_none"
+
 // options are the settings of an index, by name. The prefix "index." is optional.
 type options map[string]any
 
@@ -39,7 +42,11 @@ func (o options) apply(d *definition) (err error) {
 	for name, value := range o {
 		switch short, text := strings.TrimPrefix(name, "index."), fmt.Sprint(value); {
 		case short == "auto_expand_replicas":
-		case short == "default_pipeline" && text == "_none":
+		case short == "final_pipeline" && text == noPipeline:
+		case short == "default_pipeline" && (value == nil || text == noPipeline):
+			d.Pipeline = ""
+		case short == "default_pipeline":
+			d.Pipeline = text
 		case short == "translog.durability" && value == nil:
 			d.Durability = ""
 		case short == "translog.durability":
@@ -206,6 +213,9 @@ func (s *Server) getIndex(c *call) (any, error) {
 		own := object{"number_of_shards": strconv.Itoa(x.shards()), "uuid": x.History}
 		if x.Blocked {
 			own["blocks"] = object{"write": "true"}
+		}
+		if x.Pipeline != "" {
+			own["default_pipeline"] = x.Pipeline
 		}
 		if x.Durability != "" {
 			own["translog"] = object{"durability": x.Durability}

@@ -16,6 +16,7 @@ type operation struct {
 	action    string // of a bulk request: create, index or delete
 	source    []byte
 	onlyIf    string // required position of the last write, as returned by position; empty for any
+	pipeline  string // the parameter of the request
 }
 
 // nothing is the position of a document that does not exist.
@@ -28,6 +29,9 @@ func (s *store) do(op operation) (object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x, err := s.findOrMake(op)
+	if err == nil && x.Pipeline != "" && op.pipeline != noPipeline && op.action != "delete" {
+		err = illegalArgument("pipeline with id [%s] does not exist", x.Pipeline)
+	}
 	if err == nil && x.Blocked {
 		err = &apiError{http.StatusForbidden, "cluster_block_exception",
 			"index [" + x.name + "] blocked by: [FORBIDDEN/8/index write (api)];", ""}
@@ -102,6 +106,7 @@ func (x *index) do(op operation) (object, error) {
 
 func (s *Server) putDoc(c *call) (any, error) {
 	op := operation{index: c.PathValue("index"), id: c.PathValue("id"), source: c.body}
+	op.pipeline = c.query.Get("pipeline")
 	switch {
 	case c.query.Has("op_type"):
 		op.onlyIf = nothing
@@ -144,6 +149,7 @@ func (c *call) operations() (ops []operation, err error) {
 		if err != nil {
 			return nil, err
 		}
+		op.pipeline = c.query.Get("pipeline")
 		if op.index = c.PathValue("index"); op.action != "delete" {
 			i++
 			op.source = lines[i]

@@ -41,6 +41,9 @@ type definition struct {
 	Shards  int    // 0 means 1
 	History string // differs for each index that is created; empty in old logs
 
+	// Pipeline is the setting default_pipeline, or "". No pipeline exists, so a write must turn it off.
+	Pipeline string `json:",omitempty"`
+
 	// Durability is the setting translog.durability as it was given, or "". Every write is synced anyway.
 	Durability string `json:",omitempty"`
 }

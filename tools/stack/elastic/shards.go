@@ -161,6 +161,7 @@ func (s *Server) copyIndex(c *call, allowed func(from, to int) bool) (any, error
 		}
 		d := made.Indices[to]
 		made.Source, d.Mapping, d.Blocked, d.Manual, d.Shards = from, x.Mapping, x.Blocked, x.Manual, x.Shards
+		d.Pipeline = x.Pipeline
 		d.Durability = x.Durability // templates do not apply to a copy
 		_ = own.Settings.apply(d)   // checked above
 		if !allowed(x.shards(), d.shards()) {

@@ -18,6 +18,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/common/metrics"
+	"gostore/common/rabbitmq"
 	"gostore/common/service"
 )
 
@@ -128,11 +129,11 @@ func (a *admin) root() *cobra.Command {
 	root.AddCommand(a.usageCommand())
 	root.AddCommand(a.quotaCommand())
 	root.AddCommand(a.accountCommand())
-	root.AddCommand(a.enableCommand())
 	root.AddCommand(a.lockCommand())
 	root.AddCommand(a.rewindCommand())
 	root.AddCommand(a.repairCommand())
 	root.AddCommand(a.recoverCommand())
+	root.AddCommand(a.upgradeCommand())
 
 	// For an unknown shell or topic, cobra would print the help and succeed.
 	root.InitDefaultHelpCmd()
@@ -212,6 +213,23 @@ func (a *admin) openMetadataWith(cfg es.Config) (*es.Client, error) {
 		return nil, err
 	}
 	return es.New(cfg, metrics.New(), a.log)
+}
+
+// openBroker returns a client of the store's broker, which does not run yet. It also returns the errors
+// of all settings that were read before.
+func (a *admin) openBroker() (*rabbitmq.Client, error) {
+	url := a.env.Required("RABBITMQ_SERVER", "URL of the broker")
+	prefix := a.env.Optional("RABBITMQ_PREFIX", "prefix of exchange names")
+	if err := a.env.Err(); err != nil {
+		return nil, err
+	}
+
+	broker, err := rabbitmq.New(url, prefix, a.certs.Servers, metrics.New(), slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+	broker.Network = a.env.Network
+	return broker, nil
 }
 
 // print prints result if --json is set, and otherwise lines of text. Tabs in the text separate

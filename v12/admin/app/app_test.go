@@ -35,7 +35,7 @@ func TestBadInput(t *testing.T) {
 		"pause --for 0s": "from 1s to 24h", "pause --for 25h": "from 1s to 24h",
 		"status": "ES_SERVER", "usage": "ES_SERVER", "usage --json": `{"error":"`,
 		"account": "ACCOUNTS_KEY", "account remvoe a": "usage:",
-		"enable": "usage: gostore-admin enable object-lock", "enable object-lock": "ES_SERVER",
+		"upgrade": "ES_SERVER", "upgrade now": "usage: gostore-admin upgrade",
 
 		"confirm-date": "usage: gostore-admin confirm-date YYYY-MM-DD", "confirm-date today": "is not a date",
 		"confirm-date 2020-02-02": "correct the clock", "confirm-rules": "ES_SERVER",
@@ -65,10 +65,8 @@ func TestExitCodes(t *testing.T) {
 		"help bogus":         2,
 		"help account bogus": 2,
 
-		"enable":                 2,
-		"enable locks":           2,
-		"enable object-lock now": 2,
-		"enable object-lock":     1,
+		"upgrade now": 2,
+		"upgrade":     1,
 
 		"rewind":                             2,
 		"rewind backup":                      2,

@@ -22,7 +22,6 @@ import (
 	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
-	"gostore/common/rabbitmq"
 	"gostore/common/service"
 )
 
@@ -38,25 +37,20 @@ type connection struct {
 
 // connect returns a connection that has passed admit. The caller must close it.
 func (a *admin) connect(ctx context.Context) (*connection, error) {
-	brokerURL := a.env.Required("RABBITMQ_SERVER", "URL of the broker")
-	brokerPrefix := a.env.Optional("RABBITMQ_PREFIX", "prefix of exchange names")
-
 	cfg := a.readMetadataConfig()
 	cfg.FormatAge = 2 * time.Second // the gate has just checked, so a write need not
+	broker, err := a.openBroker()
+	if err != nil {
+		return nil, err
+	}
+
 	metadata, err := a.openMetadataWith(cfg)
 	if err != nil {
 		return nil, err
 	}
-
-	quiet := slog.New(slog.DiscardHandler)
-	broker, err := rabbitmq.New(brokerURL, brokerPrefix, a.certs.Servers, metrics.New(), quiet)
-	if err != nil {
-		metadata.Close()
-		return nil, err
-	}
-	broker.Network = a.env.Network
 	broker.Store = metadata.StoreID
 
+	quiet := slog.New(slog.DiscardHandler)
 	dataClient := objectstream.NewClient(a.certs.Peers)
 	dataClient.Dial = a.env.Network.Dial
 	dataClient.Store = metadata.StoreID

@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 
+	"gostore/chapter12/blobs/objectstream"
 	"gostore/chapter12/cluster/heartbeat"
 	"gostore/chapter12/cluster/members"
 	"gostore/common/httpd"
-	"gostore/common/metrics"
 	"gostore/common/peer"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
@@ -30,25 +30,18 @@ type diskConnection struct {
 // reachDisks waits for the heartbeats of a store. If there is only one, store may be "". The caller
 // must close the connection.
 func (a *admin) reachDisks(ctx context.Context, store string) (*diskConnection, error) {
-	brokerURL := a.env.Required("RABBITMQ_SERVER", "URL of the broker")
-	brokerPrefix := a.env.Optional("RABBITMQ_PREFIX", "prefix of exchange names")
 	index := a.readMetadataConfig().Index
-	if err := a.env.Err(); err != nil {
+	broker, err := a.openBroker()
+	if err != nil {
 		return nil, err
 	}
 
 	quiet := slog.New(slog.DiscardHandler)
-	broker, err := rabbitmq.New(brokerURL, brokerPrefix, a.certs.Servers, metrics.New(), quiet)
-	if err != nil {
-		return nil, err
-	}
-	broker.Network = a.env.Network
-
 	c := &diskConnection{
 		store:        store,
 		broker:       broker,
 		dataServices: members.New(heartbeat.NewMonitor(broker), nil, nil, quiet), // loads no map, and invites no disk
-		peerClient:   peer.New(a.certs.Peers),
+		peerClient:   objectstream.NewClient(a.certs.Peers).Client,
 		clients:      service.NewGroup(ctx),
 	}
 	c.peerClient.Dial = a.env.Network.Dial

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
+	"gostore/chapter12/es"
 	"gostore/chapter12/journal"
 )
 
@@ -57,7 +59,13 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 	defer connection.close()
 	r.store = connection.store
 
-	metadata, err := r.openMetadata()
+	// They would count as down, and a recovery must not give up what they hold.
+	if others := connection.dataServices.OtherReleases(r.store); len(others) > 0 {
+		return fmt.Errorf("these data services run another release: install this one there, or stop them: %s",
+			strings.Join(others, ", "))
+	}
+
+	metadata, err := r.openForUpgrade()
 	if err != nil {
 		return err
 	}
@@ -103,6 +111,12 @@ func (r *recovery) printSummary(found *journal.Recovery) {
 	summary := fmt.Sprintf("store %s, %d data services\n", found.Store, found.DataServices)
 	summary += fmt.Sprintf("segments in the journal: %d, up to number %d\n", found.Segments, found.Segment)
 
+	switch {
+	case found.HasEarlierFormat() && found.Needed:
+		summary += "a recovery also upgrades the store. " + noWayBack + "\n"
+	case found.HasEarlierFormat():
+		summary += es.ErrTooOld.Error() + "\n"
+	}
 	_, _ = fmt.Fprint(r.stderr, summary) // the recovery can go on without it
 }
 

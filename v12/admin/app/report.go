@@ -91,11 +91,9 @@ func (a *admin) gatherReport(ctx context.Context) *report {
 
 	// While the index is missing, maintenance has no report. Elasticsearch can tell us why.
 	if a.knowsMetadata() {
-		format, err := a.checkMetadata(ctx)
-		if err != nil {
+		if err := a.checkMetadata(ctx); err != nil {
 			r.refuse(err.Error())
 		}
-		r.IndexFormat = format
 	}
 
 	if err := a.fetchReport(ctx, r); err != nil {
@@ -103,34 +101,21 @@ func (a *admin) gatherReport(ctx context.Context) *report {
 		r.Report = status.Report{Checks: verdict.AllUnknown("no report from maintenance: " + err.Error())}
 	}
 
-	r.addFormatCheck()
 	return r
 }
 
-// addFormatCheck makes the check of the format if maintenance is too old to have it. That program
-// may itself ignore locks, and would still report a healthy store.
-func (r *report) addFormatCheck() {
-	isFormat := func(check status.Check) bool { return check.Name == verdict.Format }
-	if r.IndexFormat != 0 && !slices.ContainsFunc(r.Checks, isFormat) {
-		r.Checks = append(r.Checks, verdict.CheckFormat(r.Report))
-	}
-}
-
-// checkMetadata returns the format of the store's index, or an error if that index cannot be used.
-func (a *admin) checkMetadata(ctx context.Context) (format int, err error) {
+// checkMetadata returns an error if the store's index cannot be used.
+func (a *admin) checkMetadata(ctx context.Context) error {
 	metadata, err := a.openMetadata()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer metadata.Close()
 
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 
-	if err := checkIndex(ctx, metadata); err != nil {
-		return 0, err
-	}
-	return metadata.CurrentFormat(ctx)
+	return checkIndex(ctx, metadata)
 }
 
 // checkIndex returns an error if the index is lost, is out of service, or was restored from a
@@ -197,7 +182,7 @@ func (a *admin) fetchReport(ctx context.Context, r *report) error {
 		return err
 	}
 	if len(r.Checks) == 0 {
-		return errors.New("its response has no checks: is it of an earlier chapter?")
+		return errors.New("its response has no checks: is it of another release?")
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func describeAnswer(answer stop.Answer) []string {
 func (a *admin) answerStop(ctx context.Context, name string) stop.Answer {
 	// While the index is missing, maintenance may not answer. Elasticsearch can tell us why.
 	if a.knowsMetadata() {
-		if _, err := a.checkMetadata(ctx); err != nil {
+		if err := a.checkMetadata(ctx); err != nil {
 			return stop.Answer{Reasons: []string{err.Error()}}
 		}
 	}

@@ -46,7 +46,7 @@ func (a *admin) awaitJournal(ctx context.Context) error {
 		return fmt.Errorf("no report from maintenance: %w", err)
 	}
 
-	return a.awaitReport(ctx, withdrawalTimeout, func(r *report) error {
+	return a.awaitReport(ctx, func(r *report) error {
 		if r.Address != first.Address {
 			first = r // only times of one clock can be compared
 		}
@@ -59,4 +59,26 @@ func (a *admin) awaitJournal(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// awaitReport fetches the report of maintenance until check accepts it. After withdrawalTimeout,
+// it returns the last error.
+func (a *admin) awaitReport(ctx context.Context, check func(*report) error) error {
+	const pause = 250 * time.Millisecond
+	deadline := time.Now().Add(withdrawalTimeout)
+
+	for {
+		r := &report{}
+		err := a.fetchReport(ctx, r)
+		if err != nil {
+			err = fmt.Errorf("no report from maintenance: %w", err)
+		} else {
+			err = check(r)
+		}
+
+		if err == nil || ctx.Err() != nil || time.Now().After(deadline) {
+			return err
+		}
+		task.Sleep(ctx, pause)
+	}
 }

@@ -339,12 +339,12 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 }
 
 // refuseOutdated returns a function that fails for an outdated index, whose accounts may include
-// revoked ones. It also fails for one of a later release, whose accounts might look damaged, and
+// revoked ones. It also fails for one of another format, whose accounts might look damaged, and
 // for one that does not respond.
 func refuseOutdated(indexGate *gate.Gate) func(context.Context) error {
 	return func(ctx context.Context) error {
 		err := indexGate.Admit(ctx)
-		if errors.Is(err, es.ErrOutdated) || errors.Is(err, es.ErrTooNew) || errors.Is(err, es.ErrUnreachable) {
+		if errors.Is(err, es.ErrOutdated) || es.IsOtherFormat(err) || errors.Is(err, es.ErrUnreachable) {
 			return err
 		}
 		return nil

@@ -66,11 +66,6 @@ func (s *Service) parseWantedBucket(w http.ResponseWriter, r *request) (wantedBu
 	if err != nil {
 		return wantedBucket{}, err
 	}
-	if withLock {
-		if err := s.requireLockFormat(r); err != nil {
-			return wantedBucket{}, err
-		}
-	}
 
 	var body createBucketBody
 	if r.ContentLength != 0 {

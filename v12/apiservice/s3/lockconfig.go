@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
 	"gostore/chapter12/tenants/buckets"
 )
@@ -16,9 +15,6 @@ const (
 	maxDefaultYears = 100
 	maxDefaultDays  = 36_500
 )
-
-// enableAdvice says what a store needs that has been upgraded from a release without object lock.
-const enableAdvice = `this store has been upgraded, so its operator must first run "gostore-admin enable object-lock"`
 
 type lockConfigBody struct {
 	ObjectLockEnabled string
@@ -42,9 +38,6 @@ type defaultRetentionBody struct {
 // no version that exists.
 func (s *Service) putLockConfig(w http.ResponseWriter, r *request) error {
 	if err := r.refusePresigned("configure object lock"); err != nil {
-		return err
-	}
-	if err := s.requireLockFormat(r); err != nil {
 		return err
 	}
 	if r.ContentLength == 0 {
@@ -159,19 +152,6 @@ func (r *request) wantsObjectLock() (bool, error) {
 	return false, refuse("InvalidArgument", "%s must be true or false", name)
 }
 
-// requireLockFormat returns an error unless the format of the index keeps older releases away, which
-// would remove locked versions. Only the operator raises it: that stops their machines.
-func (s *Service) requireLockFormat(r *request) error {
-	format, err := s.Metadata.CurrentFormat(r.Context())
-	if err != nil {
-		return err
-	}
-	if format < es.LockFormat {
-		return refuse("NotImplemented", "object lock is not available yet: %s", enableAdvice)
-	}
-	return nil
-}
-
 // requireObjectLock returns an error unless the request's bucket has object lock.
 func (s *Service) requireObjectLock(r *request) error {
 	if r.settings.ObjectLock {
@@ -185,14 +165,6 @@ func (s *Service) requireObjectLock(r *request) error {
 	}
 	if current.ObjectLock {
 		return s.authorize(r) // finds it in the cache now
-	}
-
-	format, err := s.Metadata.CurrentFormat(r.Context())
-	if err != nil {
-		return err
-	}
-	if format < es.LockFormat {
-		return refuse("InvalidRequest", "the bucket has no object lock: %s", enableAdvice)
 	}
 	return refuse("InvalidRequest", "the bucket has no object lock: %s", useObjectLock)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
 	"gostore/chapter12/tenants/buckets"
 )
@@ -147,28 +146,4 @@ func TestLockOfAnotherService(t *testing.T) {
 
 	enable := func() { other.editBucket(bucket, func(settings *buckets.Bucket) { settings.ObjectLock = true }) }
 	assert.Equal(t, allowed, store.sendInterrupted("writer", "PUT /"+bucket+"/cat?legal-hold"+holdOn, enable))
-}
-
-// TestUpgradedStoreNamesCommand asks a store of the first format for locks. Its older machines would remove
-// locked versions, so no client may get one, or raise the format.
-func TestUpgradedStoreNamesCommand(t *testing.T) {
-	const command = "gostore-admin enable object-lock"
-	store := newTestStore(t)
-	indices := store.Metadata.Indices()
-	require.NoError(t, indices.SetMeta(t.Context(), es.IndexMeta{Store: "upgraded"}))
-	bucket := store.newBucket("photos", buckets.Bucket{Versioning: "Enabled"}, "numbered")
-
-	for _, request := range []string{"PUT /photos" + withLock, "PUT /" + bucket + "?object-lock" + lockConfigXML("")} {
-		err := store.errorOf("admin", request)
-		assert.Equal(t, "NotImplemented", outcomeOf(err), request)
-		assert.ErrorContains(t, err, command, request)
-	}
-	for _, request := range requestsForLocks(bucket) {
-		err := store.errorOf("admin", request)
-		assert.Equal(t, "InvalidRequest", outcomeOf(err), request)
-		assert.ErrorContains(t, err, command, request)
-	}
-
-	require.NoError(t, indices.RaiseFormat(t.Context(), es.LockFormat))
-	assert.Equal(t, allowed, store.send("admin", "PUT /photos"+withLock), "without a restart")
 }

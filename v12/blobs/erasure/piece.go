@@ -3,22 +3,15 @@ package erasure
 import (
 	"context"
 	"errors"
-	"net"
-	"net/http"
-	"syscall"
 
 	"gostore/chapter12/rs"
 	"gostore/common/budget"
-	"gostore/common/httpd"
 )
 
 // MaxWhole is the maximum size of a blob for WriteWhole, in bytes.
 const MaxWhole = 8 << 20
 
-var (
-	errNoMemory = errors.New("the budget has no memory for whole shard files")
-	errTooLarge = errors.New("a data service takes a shard of this size only in /temp")
-)
+var errNoMemory = errors.New("the budget has no memory for whole shard files")
 
 // shardFilesSize returns the most bytes that the six shard files of a blob can have together.
 func shardFilesSize(blobSize int64) int {
@@ -46,17 +39,4 @@ func (c *Client) takeFileMemory(ctx context.Context, blob rs.Blob) (memory []byt
 		releaseBudget()
 	}
 	return memory, release, nil
-}
-
-// mayBeTooLarge reports whether err may come from a data service of version 1.0, which takes only
-// the shards of small blobs in one request. It answers 400 and closes the connection without
-// reading the body, so the sender may notice only the closed connection.
-func mayBeTooLarge(blob rs.Blob, err error) bool {
-	if blob.Size() <= MaxSmall {
-		return false
-	}
-
-	isRefused := httpd.AsError(err).Status == http.StatusBadRequest
-	isClosed := errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, net.ErrClosed)
-	return isRefused || isClosed
 }

@@ -2,10 +2,8 @@ package erasure
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"net/http/httptest"
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,33 +12,6 @@ import (
 	"gostore/common/budget"
 	"gostore/common/metrics"
 )
-
-// TestOldHomeIsNotReplaced lets one data service refuse its shard without reading it. No other one
-// may get that shard, even if the refusal itself is lost.
-func TestOldHomeIsNotReplaced(t *testing.T) {
-	refusals := map[string]http.HandlerFunc{
-		"400":   func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadRequest) },
-		"reset": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
-	}
-	content := random(MaxWhole)
-
-	for name, refuse := range refusals {
-		t.Run(name, func(t *testing.T) {
-			var accepted atomic.Int64
-			to := serveSix(t, func(_ int, w http.ResponseWriter, _ *http.Request) {
-				accepted.Add(1)
-				_, _ = io.WriteString(w, "1h") // the writer notices if it is missing
-			})
-			old := httptest.NewServer(refuse)
-			defer old.Close()
-			to[0] = old.Listener.Addr().String()
-
-			_, _, err := newTestClient(t).WriteWhole(t.Context(), blobOf(content), content, to, orderOf(to[:]))
-			require.ErrorIs(t, err, errTooLarge)
-			require.EqualValues(t, rs.Shards-1, accepted.Load())
-		})
-	}
-}
 
 // TestShardFilesCountAgainstBudget uses the smallest budget, which is enough for one piece.
 func TestShardFilesCountAgainstBudget(t *testing.T) {

@@ -32,8 +32,8 @@ const MaxSmall = 1 << 20
 //
 // After an error, some shards may already be stored, although no version refers to them. The error
 // is ErrOtherEncoding if a data service holds an intact shard that is compressed differently.
-// For a blob that is not small, WriteWhole also fails if the budget lacks the memory, or if a data
-// service is of version 1.0. In all these cases Write may still succeed.
+// For a blob that is not small, WriteWhole also fails if the budget lacks the memory. In both cases
+// Write may still succeed.
 func (c *Client) WriteWhole(ctx context.Context, blob rs.Blob, content []byte, to placement.Locations,
 	order placement.Order) (stored placement.Locations, leasedUntil time.Time, err error) {
 	freePermit := budget.TakePermit(ctx)
@@ -60,7 +60,7 @@ func (c *Client) WriteWhole(ctx context.Context, blob rs.Blob, content []byte, t
 
 	shortestLease := time.Duration(math.MaxInt64)
 	for _, w := range writers.all {
-		if errors.Is(w.err, ErrOtherEncoding) || errors.Is(w.err, errTooLarge) {
+		if errors.Is(w.err, ErrOtherEncoding) {
 			return stored, time.Time{}, w.err
 		}
 		if w.err == nil {
@@ -130,9 +130,6 @@ func (w *shardWriter) putFile(ctx context.Context, dataClient *objectstream.Clie
 		}
 		if ctx.Err() != nil {
 			return 0, err
-		}
-		if mayBeTooLarge(blob, err) { // no reason to store the shard away from its home
-			return 0, errTooLarge
 		}
 
 		replacement := targets.Replace(w.shard, w.address)

@@ -33,7 +33,7 @@ const (
 // "unreadable ab" stands for the unknown names in that partition. If the list is incomplete in any
 // other way, reading it ends with an error. The caller must close it.
 func (c *Client) List(ctx context.Context, address, after string) (io.ReadCloser, error) {
-	return c.Stream(ctx, address, "maintenance/?after="+after+"&progress&unreadable", listTimeout)
+	return c.Stream(ctx, address, "maintenance/?after="+after, listTimeout)
 }
 
 // Shards returns the numbers of the shards that a data service holds of a blob.

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"gostore/chapter12/format"
 	"gostore/common/peer"
 )
 
@@ -23,7 +24,9 @@ type Client struct {
 
 // NewClient returns a client with its own connection pool. If tlsConfig is nil, it uses plain HTTP.
 func NewClient(tlsConfig *tls.Config) *Client {
-	return &Client{Client: peer.New(tlsConfig)}
+	peerClient := peer.New(tlsConfig)
+	peerClient.Format = strconv.Itoa(format.Current)
+	return &Client{Client: peerClient}
 }
 
 // Download is the body of a data service's response. The caller must close it.

@@ -4,7 +4,7 @@ package objectstream
 // value of the header Reserve. The zero value is for clients, and allows nothing.
 type Reserve string
 
-// Releases before 1.2 ignore HalfReserve.
+// The parts of the reserve that a request may use.
 const (
 	HalfReserve  Reserve = "half" // for repairs and checkpoints
 	WholeReserve Reserve = "use"  // for the changes in the journal

@@ -11,7 +11,6 @@ import (
 	"gostore/common/peer"
 )
 
-// statusPath is that of the clock, so that data services of all releases respond.
 const statusPath = "maintenance/clock"
 
 // Status is what a data service says about itself.
@@ -19,8 +18,8 @@ type Status struct {
 	Clock      string        // an ID of the process, a space, and a time that is only meant for Remove
 	Date       time.Time     // by its wall clock; net/http puts that into every response
 	Lag        time.Duration // of its steady time behind Date: see clock.Steady
-	Unreadable []string      // the partitions that it cannot list, sorted; release 1.1.0 tells none
-	Disk       *Disk         // nil before release 1.3
+	Unreadable []string      // the partitions that it cannot list, sorted
+	Disk       Disk
 }
 
 // Disk is the result of the last probe of a disk. Sizes are in bytes.
@@ -79,10 +78,8 @@ func (c *Client) requestStatus(ctx context.Context, address, path string) (Statu
 			return Status{}, fmt.Errorf("the lag of %s: %w", address, err)
 		}
 	}
-	if disk := header.Get("Disk"); disk != "" {
-		if err := json.Unmarshal([]byte(disk), &status.Disk); err != nil {
-			return Status{}, fmt.Errorf("the disk of %s: %w", address, err)
-		}
+	if err := json.Unmarshal([]byte(header.Get("Disk")), &status.Disk); err != nil {
+		return Status{}, fmt.Errorf("the disk of %s: %w", address, err)
 	}
 	return status, nil
 }

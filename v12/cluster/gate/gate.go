@@ -1,6 +1,6 @@
 // Package gate refuses all requests while the metadata index in Elasticsearch is lost or outdated.
 // An empty index would say that no object exists, and an old one that a private bucket is public.
-// It also refuses them while the index has the format of a later release.
+// It also refuses them while the index has another format.
 package gate
 
 import (
@@ -106,8 +106,8 @@ func isUnreachable(err error) bool {
 // index is wrong or left behind. Other errors, such as a server that is down, do not close it.
 func (g *Gate) openOrClose(ctx context.Context) error {
 	if err := g.checkIndex(ctx); err != nil {
-		isWrong := errors.Is(err, es.ErrLost) || errors.Is(err, es.ErrOutdated) || errors.Is(err, es.ErrTooNew)
-		if isWrong || errors.Is(err, errUnconfirmed) || g.isLeftBehind() {
+		isWrong := errors.Is(err, es.ErrLost) || errors.Is(err, es.ErrOutdated)
+		if isWrong || es.IsOtherFormat(err) || errors.Is(err, errUnconfirmed) || g.isLeftBehind() {
 			g.isOpen.Store(false)
 		}
 		return err

@@ -25,11 +25,7 @@ func (m *Monitor) noticeChanges(previous, beat Beat) {
 	isOtherDisk := beat.Change != previous.Change || beat.IsOurs != previous.IsOurs
 	isBack := beat.sender != previous.sender || previous.isLate
 
-	// The heartbeats of releases before 1.3 do not show a restart, so those must be asked every second.
-	mayHaveRestarted := beat.sender == "" && time.Since(m.changedAt) >= time.Second
-
-	if hasNewLate := m.markLate(); hasNewLate || isOtherDisk || isBack || mayHaveRestarted {
-		m.changedAt = time.Now()
+	if hasNewLate := m.markLate(); hasNewLate || isOtherDisk || isBack {
 		m.changed.Notify()
 	}
 }
@@ -75,10 +71,6 @@ func (m *Monitor) NoteProbe(address string, probe Probe) {
 
 // keepProbe takes over what NoteProbe has added to the previous heartbeat.
 func (b *Beat) keepProbe(previous Beat) {
-	if b.sender == "" {
-		b.Probed = b.Heard // releases before 1.3 probe every second
-		return
-	}
 	if b.ID != previous.ID {
 		return
 	}

@@ -43,7 +43,7 @@ func TestWhatIsAChange(t *testing.T) {
 			send(t, m, "a:1 10 ID 1 rack")
 			time.Sleep(time.Second)
 
-			message := rabbitmq.Message{Store: test.store, Sender: test.sender, Body: []byte(test.body)}
+			message := rabbitmq.Message{Store: test.store, Sender: test.sender, Body: complete(test.body)}
 			require.Equal(t, test.want, causesChange(m, func() { m.hear(message) }), name)
 		})
 	}
@@ -65,21 +65,6 @@ func TestSilenceIsAChange(t *testing.T) {
 
 		time.Sleep(lifetime + time.Second)
 		require.True(t, causesChange(m, func() { _ = m.Ready() }), "both are dead")
-	})
-}
-
-// TestOldReleaseMayHaveRestarted fails if maintenance stops asking a data service of release 1.2,
-// whose heartbeats show no restart, or waits for a probe that it never reports.
-func TestOldReleaseMayHaveRestarted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := unconnectedMonitor(t)
-		hear := func() { m.hear(rabbitmq.Message{Store: "ours", Body: []byte("a:1 10 ID 1 rack")}) }
-		hear()
-		require.False(t, causesChange(m, hear))
-
-		time.Sleep(time.Second)
-		require.True(t, causesChange(m, hear))
-		require.Equal(t, time.Now(), m.Last("a:1").Probed)
 	})
 }
 

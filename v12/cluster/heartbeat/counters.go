@@ -1,10 +1,6 @@
 package heartbeat
 
-import (
-	"maps"
-	"strconv"
-	"strings"
-)
+import "maps"
 
 // Counters returns the counters of this store's live disks: see es.Counter. The key is the disk's
 // ID, so that a disk which has just changed its address does not count twice.
@@ -36,20 +32,4 @@ func (m *Monitor) noteCounter(beat Beat) {
 	if beat.IsOurs && hasSpace {
 		m.lastCounters[beat.ID] = beat.counter
 	}
-}
-
-// parseCounter returns the counter in the heartbeat "ADDRESS FREE ID WEIGHT DOMAIN COUNTER", or 0.
-// A data service of an earlier chapter sends none.
-func parseCounter(message string) int64 {
-	const position = 5
-	fields := strings.Fields(message)
-	if len(fields) <= position {
-		return 0
-	}
-
-	counter, err := strconv.ParseInt(fields[position], 10, 64)
-	if err != nil {
-		return 0
-	}
-	return counter
 }

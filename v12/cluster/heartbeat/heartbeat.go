@@ -6,20 +6,16 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/internal/fresh"
 	"gostore/common/httpd"
-	"gostore/common/peer"
 	"gostore/common/rabbitmq"
 )
 
-// exchange receives the heartbeats of data services. Each begins with an address and the number of
-// free bytes.
+// exchange receives the heartbeats of data services.
 const exchange = "apiServers"
 
 // rollCall is an exchange to all data services. They respond to any message with a heartbeat.
@@ -35,9 +31,6 @@ const (
 	roundTime = 1500 * time.Millisecond
 	// maxServices limits the memory that forged heartbeats can take.
 	maxServices = 1000
-	// maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes,
-	// a number 19, an ID 26, a domain 64.
-	maxMessage = 420
 )
 
 // Monitor listens to heartbeats. It is safe for concurrent use.
@@ -59,8 +52,7 @@ type Monitor struct {
 	owners map[string]owner // by address, for all stores
 	joined joinedStore
 
-	changed   fresh.Signal
-	changedAt time.Time
+	changed fresh.Signal
 }
 
 // Beat is the last heartbeat of a data service.
@@ -73,7 +65,7 @@ type Beat struct {
 
 	Probed time.Time // the disk was probed no earlier, and Free is from then or later
 
-	sender         string    // changes with the process, and with its connection; "" before release 1.3
+	sender         string    // changes with the process, and with its connection
 	isLate         bool      // the next heartbeat is overdue
 	freeNoted      time.Time // by NoteProbe
 	counter        int64     // see es.Counter
@@ -115,14 +107,9 @@ func NewMonitor(broker *rabbitmq.Client) *Monitor {
 	return m
 }
 
-// hear records a heartbeat. It ignores messages that do not begin with HOST:PORT, because the API
-// service sends requests to that address.
+// hear records a heartbeat, unless it is malformed or has another format.
 func (m *Monitor) hear(message rabbitmq.Message) {
-	body := message.Body
-	if len(body) > maxMessage {
-		return
-	}
-	address, free, ok := parse(string(body))
+	beat, ok := parse(message)
 	if !ok {
 		return
 	}
@@ -131,64 +118,17 @@ func (m *Monitor) hear(message rabbitmq.Message) {
 	defer m.mu.Unlock()
 
 	m.forgetDead()
-	previous, known := m.last[address]
+	previous, known := m.last[beat.Address]
 	if !known && len(m.last) >= maxServices {
 		return
 	}
 
-	beat := Beat{
-		Change: parseChange(address, string(body)),
-		Heard:  time.Now(),
-		Free:   free,
-		IsOurs: message.Store != "", // messages that name another store do not get here
-
-		sender:         message.Sender,
-		counter:        parseCounter(string(body)),
-		freeForRepairs: parseFreeForRepairs(string(body), free),
-	}
+	beat.Heard = time.Now()
 	beat.keepProbe(previous)
 
-	m.last[address] = beat
+	m.last[beat.Address] = beat
 	m.noteCounter(beat)
 	m.noticeChanges(previous, beat)
-}
-
-// parse returns the address and the free bytes in a heartbeat. It ignores further fields.
-func parse(message string) (address string, free int64, ok bool) {
-	address, rest, _ := strings.Cut(message, " ")
-	if !peer.IsAddress(address) {
-		return "", 0, false
-	}
-
-	digits, _, _ := strings.Cut(rest, " ")
-	number, err := strconv.ParseUint(digits, 10, 63) // 63 bits fit into an int64
-	if err != nil {
-		return "", 0, false
-	}
-	return address, int64(number), true
-}
-
-// parseChange returns the last fields of the heartbeat "ADDRESS FREE ID WEIGHT DOMAIN". A data
-// service of an earlier chapter sends no weight. It gets no ID here, and never joins the cluster
-// map.
-func parseChange(address, message string) placement.Change {
-	const numFields = 5
-	fields := strings.Fields(message)
-	if len(fields) < numFields {
-		return placement.Change{Address: address}
-	}
-
-	weight, err := strconv.ParseUint(fields[3], 10, 63) // 63 bits fit into an int64
-	if err != nil {
-		return placement.Change{Address: address}
-	}
-
-	return placement.Change{
-		Address: address,
-		ID:      fields[2],
-		Weight:  int64(weight),
-		Domain:  fields[4],
-	}
 }
 
 // Last returns the last heartbeat from an address. If none is remembered, only Address is set in

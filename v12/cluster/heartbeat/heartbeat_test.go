@@ -63,7 +63,7 @@ func TestHeartbeats(t *testing.T) {
 	for address, freeBytes := range map[string]int64{"localhost:1": 10, "localhost:2": 1000} {
 		free := func() (int64, error) { return freeBytes, nil }
 		runInBackground(t, func(ctx context.Context) {
-			heartbeat.Announce(ctx, brokerClient, address, func() string { return "ID" }, free, nil)
+			heartbeat.Announce(ctx, brokerClient, address, func() string { return "ID 1 rack 0 0 3" }, free, nil)
 		})
 	}
 
@@ -114,34 +114,34 @@ func TestRollCall(t *testing.T) {
 }
 
 func TestParse(t *testing.T) {
+	const rest = " ID 1 rack 7 30 3"
+
 	valid := map[string]int64{
-		"localhost:12345 0":                  0,
-		"[::1]:12345 9223372036854775807":    math.MaxInt64,
-		"data-1.example:12345 1099511627776": 1 << 40,
-		"localhost:12345 1 ID":               1,
-		"localhost:12345 1 ID more":          1,
+		"localhost:12345 0" + rest:                  0,
+		"[::1]:12345 9223372036854775807" + rest:    math.MaxInt64,
+		"data-1.example:12345 1099511627776" + rest: 1 << 40,
+		"localhost:12345 1" + rest + " more":        1,
 	}
 	for message, wantFree := range valid {
-		_, free, ok := parse(message)
+		beat, ok := parse(rabbitmq.Message{Body: []byte(message)})
 		require.True(t, ok, "parse refuses %q", message)
-		require.Equal(t, wantFree, free, "parse returns the wrong free space for %q", message)
+		require.Equal(t, wantFree, beat.Free, "parse returns the wrong free space for %q", message)
 	}
 
 	invalid := []string{
-		"localhost:12345 9223372036854775808",
-		"localhost:12345 -1",
-		"localhost:12345 starting ID",
-		"localhost:12345",
-		"localhost:12345 ",
-		"localhost:12345  1",
-		"localhost:12345\t1",
-		" localhost:12345 1",
-		"localhost 1",
-		"localhost:12345/x?y=z 1",
+		"localhost:12345 9223372036854775808" + rest,
+		"localhost:12345 -1" + rest,
+		"localhost:12345 starting" + rest,
+		"localhost:12345 1 ID -1 rack 7 30 3",
+		"localhost:12345 1 ID 1 rack 7 -30 3",
+		"localhost:12345 1 ID 1 rack 7 30",
+		"localhost:12345" + rest,
+		"localhost 1" + rest,
+		"localhost:12345/x?y=z 1" + rest,
 		"",
 	}
 	for _, message := range invalid {
-		_, _, ok := parse(message)
+		_, ok := parse(rabbitmq.Message{Body: []byte(message)})
 		require.False(t, ok, "parse accepts %q", message)
 	}
 }
@@ -157,18 +157,18 @@ func TestLongestMessage(t *testing.T) {
 	number := int64(math.MaxInt64)
 	id := strings.Repeat("A", 26)
 	domain := strings.Repeat("d", 64)
-	send(t, monitor, "%s %d %s %d %s", address, number, id, number, domain)
+	send(t, monitor, "%s %d %s %d %s %d %d", address, number, id, number, domain, number, number)
 	require.Contains(t, monitor.last, address, "a valid heartbeat was not recorded")
 }
 
 // FuzzParse parses arbitrary heartbeats. An accepted address must be HOST:PORT and nothing else.
 func FuzzParse(f *testing.F) {
-	f.Add("localhost:12345 1")
+	f.Add("localhost:12345 1 ID 1 rack 7 30 3")
 	f.Fuzz(func(t *testing.T, message string) {
-		address, free, ok := parse(message)
+		beat, ok := parse(rabbitmq.Message{Body: []byte(message)})
 		if ok {
-			require.True(t, peer.IsAddress(address))
-			require.GreaterOrEqual(t, free, int64(0))
+			require.True(t, peer.IsAddress(beat.Address))
+			require.GreaterOrEqual(t, beat.Free, int64(0))
 		}
 	})
 }

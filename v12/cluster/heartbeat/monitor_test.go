@@ -36,7 +36,14 @@ func unconnectedMonitor(t *testing.T) *Monitor {
 
 // ourMessage returns a message from a data service of this store.
 func ourMessage(format string, args ...any) rabbitmq.Message {
-	return rabbitmq.Message{Store: "ours", Sender: "process", Body: fmt.Appendf(nil, format, args...)}
+	return rabbitmq.Message{Store: "ours", Sender: "process", Body: complete(fmt.Sprintf(format, args...))}
+}
+
+// complete adds the missing fields to the start of a heartbeat.
+func complete(start string) []byte {
+	fields := strings.Fields(start)
+	usual := []string{"ADDRESS", "FREE", "ID", "1", "rack", "0", fields[1], "3"}
+	return []byte(strings.Join(append(fields, usual[len(fields):]...), " "))
 }
 
 // send passes a message to a monitor.

@@ -6,14 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFreeForRepairs checks that repairs go on beside a data service of an earlier release, and that
-// clients never count on the reserve.
+// TestFreeForRepairs checks that clients never count on the reserve.
 func TestFreeForRepairs(t *testing.T) {
 	withMonitor(t, func(t *testing.T, monitor *Monitor) {
-		send(t, monitor, "localhost:1 10 OLD 1 rack 7")
 		send(t, monitor, "localhost:2 0 NEW 1 rack 7 30")
 
-		require.EqualValues(t, 10, monitor.FreeForRepairs("localhost:1"))
 		require.EqualValues(t, 30, monitor.FreeForRepairs("localhost:2"))
 		require.Zero(t, monitor.Free("localhost:2"))
 	})

@@ -2,6 +2,7 @@ package heartbeat
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -59,19 +60,37 @@ func (m *Monitor) Stores(index string) map[string]int {
 	return servicesByStore
 }
 
+// OtherReleases returns the addresses of the live data services with another format, sorted. They
+// belong to store, or have an empty disk.
+func (m *Monitor) OtherReleases(store string) []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	var addresses []string
+	for address, owner := range m.owners {
+		mayBeOurs := owner.store == store || owner.store == ""
+		if mayBeOurs && !owner.hasOurFormat && time.Since(owner.heard) <= lifetime {
+			addresses = append(addresses, address)
+		}
+	}
+	slices.Sort(addresses)
+	return addresses
+}
+
 // owner is the store that a data service has named in its last heartbeat.
 type owner struct {
-	store string
-	heard time.Time
+	store        string
+	hasOurFormat bool
+	heard        time.Time
 }
 
 // recordOwner records the store that a heartbeat names. It ignores other messages.
 func (m *Monitor) recordOwner(message rabbitmq.Message) {
-	length := min(len(message.Body), maxMessage)
-	address, _, ok := parse(string(message.Body[:length]))
+	address, ok := parseAddress(message)
 	if !ok {
 		return
 	}
+	_, hasOurFormat := parse(message)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -81,7 +100,7 @@ func (m *Monitor) recordOwner(message rabbitmq.Message) {
 		return
 	}
 
-	m.owners[address] = owner{store: message.Store, heard: time.Now()}
+	m.owners[address] = owner{store: message.Store, hasOurFormat: hasOurFormat, heard: time.Now()}
 }
 
 // joinedStore is the store whose heartbeats the monitor accepts. A recovery changes it.
@@ -103,7 +122,7 @@ func (m *Monitor) noteStore(store string) {
 
 	m.joined = joinedStore{store: store, since: time.Now()}
 	for address, owner := range m.owners {
-		if owner.store == store {
+		if owner.store == store && owner.hasOurFormat {
 			m.joined.ignored = append(m.joined.ignored, address)
 		}
 	}

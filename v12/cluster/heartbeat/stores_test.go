@@ -22,14 +22,14 @@ func TestLiveAfterRecovery(t *testing.T) {
 
 		accept := func(m *Monitor, heartbeat string) {
 			m.noteStore(store)
-			m.hear(rabbitmq.Message{Store: store, Body: []byte(heartbeat)})
+			m.hear(rabbitmq.Message{Store: store, Body: complete(heartbeat)})
 		}
 		justRecovered := func() *Monitor {
 			m := unconnectedMonitor(t)
 			m.broker = brokerClient // which is running, and takes no more subscriptions
-			m.recordOwner(rabbitmq.Message{Store: store, Body: []byte("localhost:1 10")})
-			m.recordOwner(rabbitmq.Message{Store: store, Body: []byte("localhost:2 10")})
-			m.recordOwner(rabbitmq.Message{Store: "other/ID", Body: []byte("localhost:3 10")})
+			m.recordOwner(rabbitmq.Message{Store: store, Body: complete("localhost:1 10")})
+			m.recordOwner(rabbitmq.Message{Store: store, Body: complete("localhost:2 10")})
+			m.recordOwner(rabbitmq.Message{Store: "other/ID", Body: complete("localhost:3 10")})
 
 			accept(m, "localhost:1 10")
 			require.Error(t, m.Ready(), "the second data service looks dead")
@@ -43,5 +43,30 @@ func TestLiveAfterRecovery(t *testing.T) {
 		monitor = justRecovered()
 		time.Sleep(roundTime)
 		require.NoError(t, monitor.Ready(), "the monitor still waits for a data service that has died")
+	})
+}
+
+// TestOtherReleases fails if a data service with another format gets requests, or is not named.
+func TestOtherReleases(t *testing.T) {
+	withMonitor(t, func(t *testing.T, m *Monitor) {
+		for _, beat := range []struct{ store, body string }{
+			{"ours", "current:1 10 A 1 rack 7 30 3"},
+			{"ours", "earlier:1 10 B 1 rack 7 30"},
+			{"ours", "later:1 10 of another form"},
+			{"ours", "later:2 10 C 1 rack 7 30 4"},
+			{"", "empty:1 10 D 1 rack 0"},
+			{"other", "stranger:1 10 E 1 rack 7"},
+		} {
+			message := rabbitmq.Message{Store: beat.store, Body: []byte(beat.body)}
+			m.recordOwner(message)
+			m.hear(message)
+		}
+
+		heard, _ := m.Heard() // only the list matters here
+		require.Equal(t, []string{"current:1"}, heard)
+		require.Equal(t, []string{"earlier:1", "empty:1", "later:1", "later:2"}, m.OtherReleases("ours"))
+
+		time.Sleep(lifetime + time.Second)
+		require.Empty(t, m.OtherReleases("ours"))
 	})
 }

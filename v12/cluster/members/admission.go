@@ -32,9 +32,8 @@ func (m *Members) admitted(beats map[string]heartbeat.Beat, down []placement.Cha
 		}
 	}
 
-	_, isUpgrading := beats[""] // data services of an earlier chapter have no ID
 	hadSixMembers := m.Map().Peak >= rs.Shards
-	if isUpgrading || hadSixMembers {
+	if hadSixMembers {
 		return wanted // the store is not new
 	}
 

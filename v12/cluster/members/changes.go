@@ -46,16 +46,11 @@ func (m *Members) updatedChanges(ctx context.Context, heard []string) []placemen
 	return slices.Concat(changes, departures, joins)
 }
 
-// beatsByID returns the newest heartbeat of each disk at these addresses. Data services that still
-// run an earlier chapter's code send no ID. They share the key "" if they belong to this store, and
-// are left out otherwise.
+// beatsByID returns the newest heartbeat of each disk at these addresses.
 func (m *Members) beatsByID(addresses []string) map[string]heartbeat.Beat {
 	beats := map[string]heartbeat.Beat{}
 	for _, address := range addresses {
 		beat := m.Last(address)
-		if beat.ID == "" && !beat.IsOurs {
-			continue
-		}
 
 		// A disk that has just moved still seems alive at its old address too.
 		if beat.Heard.After(beats[beat.ID].Heard) {

@@ -158,10 +158,3 @@ func TestAdmitted(t *testing.T) {
 		require.Equal(t, test.want, strings.Join(got, " "), name)
 	}
 }
-
-// TestUpgradingStoreIsNotNew has data services of chapter 10, so its map is empty. It must not take empty disks unasked.
-func TestUpgradingStoreIsNotNew(t *testing.T) {
-	m, _ := withMembers(0)
-	empty := heartbeat.Beat{Change: placement.Change{ID: "empty", Address: "host:9", Weight: 1}}
-	require.Empty(t, m.admitted(map[string]heartbeat.Beat{"": {IsOurs: true}, "empty": empty}, nil))
-}

@@ -37,7 +37,7 @@ func TestHomesStayWhenServicesAreDown(t *testing.T) {
 
 	var want placement.Locations
 	for shard, home := range m.Map().Homes(blobHash) {
-		beat := fmt.Appendf(nil, "%s 1000 %s 1 rack", home.Address, home.ID)
+		beat := fmt.Appendf(nil, "%s 1000 %s 1 rack 0 1000 3", home.Address, home.ID)
 		require.Eventually(t, func() bool {
 			_ = brokerClient.Broadcast(t.Context(), "apiServers", beat) // the next round retries
 			return m.Last(home.Address).ID == home.ID
@@ -135,7 +135,7 @@ func TestMembersRest(t *testing.T) {
 			before := syncs.Load()
 			for range duration / time.Second {
 				for i := range services {
-					body := fmt.Appendf(nil, "host:%d 1000 disk-host:%[1]d %d rack", i+1, weight)
+					body := fmt.Appendf(nil, "host:%d 1000 disk-host:%[1]d %d rack 0 1000 3", i+1, weight)
 					_ = brokerClient.Broadcast(t.Context(), "apiServers", body) // fails until it has connected
 				}
 				time.Sleep(time.Second)

@@ -47,8 +47,7 @@ type record struct {
 	Holder  string `json:"holder"`  // host:port
 	Renewal string `json:"renewal"` // random, so that each renewal is a change
 
-	// Alive is random too. A holder that is cut off changes only this field. Release 1.0 ignores it,
-	// so its standbys take over as well.
+	// Alive is random too. A holder that is cut off changes only this field.
 	Alive string `json:"alive,omitempty"`
 }
 
@@ -223,6 +222,27 @@ func (l *Lease) IsStandby() bool {
 // write returns es.ErrConflict if the lease has changed since it was read.
 func (l *Lease) write(ctx context.Context) error {
 	return l.document.Save(ctx, record{Holder: l.address, Renewal: rand.Text()})
+}
+
+// Watch returns the host:port of the program that writes the lease in document, or "" if none does.
+// That takes two and a half intervals.
+func Watch(ctx context.Context, document document) (string, error) {
+	before, err := read(ctx, document)
+	if err != nil && !errors.Is(err, es.ErrLost) { // without that index, maintenance has never run
+		return "", err
+	}
+
+	task.Sleep(ctx, interval*5/2)
+
+	after, err := read(ctx, document)
+	if err != nil && !errors.Is(err, es.ErrLost) {
+		return "", err
+	}
+
+	if after == before {
+		return "", nil
+	}
+	return after.Holder, nil
 }
 
 // ActiveAddress returns the host:port of the program that has last written the lease in document.

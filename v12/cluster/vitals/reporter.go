@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/es"
+	"gostore/chapter12/format"
 	"gostore/chapter12/internal/fresh"
 	"gostore/common/hash"
 	"gostore/common/metrics"
@@ -147,7 +147,7 @@ func (r *Reporter) beat(ctx context.Context) {
 func (r *Reporter) nextHeartbeat() heartbeat {
 	beat := heartbeat{Process: r.process}
 	beat.Address = r.address
-	beat.KnownFormat = es.Format
+	beat.KnownFormat = format.Current
 	beat.DegradedWrites = r.degradedWrites.Get()
 	beat.FailedReads = r.failedReads.Get()
 

@@ -43,14 +43,14 @@ type heartbeat struct {
 	State
 	Named hashList `json:"named"` // some of the suspects
 
-	// CheckAge is the age of Problem. Releases before 1.3 send none, and check every second.
+	// CheckAge is the age of Problem.
 	CheckAge time.Duration `json:"checkAge,omitempty"`
 }
 
 // State is what an API service says about itself. The counters begin at 0 when it starts.
 type State struct {
 	Address        string `json:"address"`
-	KnownFormat    int    `json:"knownFormat"`    // the highest of the index; 0 before release 1.2
+	KnownFormat    int    `json:"knownFormat"`    // see package format
 	Problem        string `json:"problem"`        // why it cannot serve clients, or ""
 	WriteFailed    bool   `json:"writeFailed"`    // the disks have just refused its latest write
 	FailingWith    int    `json:"failingWith"`    // the 5xx that its clients keep getting, or 0

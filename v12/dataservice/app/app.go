@@ -17,6 +17,7 @@ import (
 	"gostore/chapter12/dataservice/probe"
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/temp"
+	"gostore/chapter12/format"
 	"gostore/common/files"
 	"gostore/common/guard"
 	"gostore/common/httpd"
@@ -126,7 +127,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	describe := func() string {
 		free, _ := disk.Free() // after an error, no heartbeat is sent
 		freeForRepairs := fileStore.Available(free, store.HalfReserve)
-		return fmt.Sprintf("%s %d %d", identity, counter(), freeForRepairs)
+		return fmt.Sprintf("%s %d %d %d", identity, counter(), freeForRepairs, format.Current)
 	}
 
 	rollCalls := heartbeat.RollCalls(broker)

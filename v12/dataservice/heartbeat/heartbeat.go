@@ -12,8 +12,8 @@ import (
 )
 
 // exchange is the RabbitMQ exchange that reaches all API services. Each message is an address, the
-// bytes that clients may still use, an Identity, the disk's counter, and the bytes that repairs may
-// still use.
+// bytes that clients may still use, an Identity, the disk's counter, the bytes that repairs may
+// still use, and the format number.
 const exchange = "apiServers"
 
 // rollCall is the exchange on which an API service that has just connected asks for heartbeats.

@@ -24,16 +24,8 @@ const (
 func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	out := newListWriter(w, r)
 
-	query := r.URL.Query()
-	after := query.Get("after")
-
-	var err error
-	if query.Has("unreadable") {
-		err = h.store.ListReadable(after, out.showProgress, out.writeName, out.writeUnreadable)
-	} else { // up to version 1.1.0, maintenance would take a skipped partition for an empty one
-		err = h.store.List(after, out.showProgress, out.writeName)
-	}
-	if err != nil {
+	after := r.URL.Query().Get("after")
+	if err := h.store.List(after, out.showProgress, out.writeName, out.writeUnreadable); err != nil {
 		return err
 	}
 	return out.lines.Flush()
@@ -43,18 +35,16 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 // partition before it knows the first name, so listWriter sends empty lines meanwhile. It has no
 // timer: if the disk hangs, the lines stop.
 type listWriter struct {
-	lines           *bufio.Writer
-	control         *http.ResponseController
-	wantsEmptyLines bool // version 1.0 would take one for an error
-	lastSent        time.Time
+	lines    *bufio.Writer
+	control  *http.ResponseController
+	lastSent time.Time
 }
 
 func newListWriter(w http.ResponseWriter, r *http.Request) *listWriter {
 	return &listWriter{
-		lines:           bufio.NewWriterSize(httpd.StreamWithin(w, r, readerTimeout), listBufferSize),
-		control:         http.NewResponseController(w),
-		wantsEmptyLines: r.URL.Query().Has("progress"),
-		lastSent:        time.Now(),
+		lines:    bufio.NewWriterSize(httpd.StreamWithin(w, r, readerTimeout), listBufferSize),
+		control:  http.NewResponseController(w),
+		lastSent: time.Now(),
 	}
 }
 
@@ -72,7 +62,7 @@ func (l *listWriter) writeUnreadable(partition string) error {
 
 // showProgress sends the buffered names and an empty line, at most once in progressInterval.
 func (l *listWriter) showProgress() error {
-	if !l.wantsEmptyLines || time.Since(l.lastSent) < progressInterval {
+	if time.Since(l.lastSent) < progressInterval {
 		return nil
 	}
 	l.lastSent = time.Now()

@@ -22,34 +22,25 @@ func (r *listResponse) SetWriteDeadline(deadline time.Time) error {
 }
 
 // listSlowly lists one name, and then reads a partition for three seconds.
-func listSlowly(t *testing.T, query string) (*listWriter, *listResponse) {
+func listSlowly(t *testing.T) *listResponse {
 	response := &listResponse{ResponseRecorder: httptest.NewRecorder()}
-	out := newListWriter(response, httptest.NewRequest(http.MethodGet, "/maintenance/?"+query, nil))
+	out := newListWriter(response, httptest.NewRequest(http.MethodGet, "/maintenance/?after=0", nil))
 
 	require.NoError(t, out.writeName("first"))
 	for range 30 {
 		time.Sleep(100 * time.Millisecond)
 		require.NoError(t, out.showProgress())
 	}
-	return out, response
+	return response
 }
 
 func TestOnlyProgressSendsEmptyLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, response := listSlowly(t, "after=0&progress")
+		response := listSlowly(t)
 		require.True(t, response.Flushed)
 		require.Equal(t, time.Hour, time.Until(response.deadline), "a fast disk does not wait for a slow one")
 
 		time.Sleep(time.Minute) // the disk hangs
 		require.Equal(t, "first\n\n\n\n", response.Body.String())
-	})
-}
-
-// Maintenance of version 1.0 would take the data service for down.
-func TestOldReaderGetsNoEmptyLines(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		out, response := listSlowly(t, "after=0")
-		require.NoError(t, out.lines.Flush())
-		require.Equal(t, "first\n", response.Body.String())
 	})
 }

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
+	"gostore/chapter12/format"
 	"gostore/common/files"
 	"gostore/common/guard"
 	"gostore/common/httpd"
@@ -63,22 +65,26 @@ func (g *Guard) Store(ctx context.Context) (string, error) {
 	return owner, err
 }
 
-// Handler returns 409 to other stores, before they can bind the disk. Another store may still know
-// this address from an old disk.
+// Handler returns 409 to the programs of other stores and of other formats, before they can bind
+// the disk. Another store may still know this address from an old disk.
 func (g *Guard) Handler(next http.Handler) http.Handler {
-	next = g.binding.Handler(next)
-	refuse := httpd.Handler(func(http.ResponseWriter, *http.Request) error {
-		return httpd.Errorf(http.StatusConflict, "data service is reserved for store %q", g.reservedFor)
-	})
+	return httpd.Checked(g.binding.Handler(next), g.checkSender)
+}
 
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		sender := r.Header.Get(peer.StoreHeader)
-		if sender != "" && g.isReservedForOther(sender) {
-			refuse.ServeHTTP(w, r)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+func (g *Guard) checkSender(r *http.Request) error {
+	sender := r.Header.Get(peer.StoreHeader)
+	if sender == "" {
+		return nil // not one of our programs
+	}
+
+	if g.isReservedForOther(sender) {
+		return httpd.Errorf(http.StatusConflict, "data service is reserved for store %q", g.reservedFor)
+	}
+	if r.Header.Get(peer.FormatHeader) != strconv.Itoa(format.Current) {
+		return httpd.Errorf(http.StatusConflict, "data service has format %d, and the sender another one: "+
+			`install one release on all machines, and run "gostore-admin upgrade"`, format.Current)
+	}
+	return nil
 }
 
 // isReservedForOther reports whether the disk is reserved, but not for this store.

@@ -13,11 +13,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/rs"
+	"gostore/common/files"
 )
 
 func ignoreProgress() error { return nil }
 
 func ignoreName(string) error { return nil }
+
+// listAll is like Store.List, but fails at an unreadable partition.
+func listAll(s *Store, after string, progress func() error, do func(string) error) error {
+	return s.List(after, progress, do, func(string) error { return files.ErrUnreadable })
+}
 
 // openUnread opens a store whose disk has files with these names, and returns its root too.
 func openUnread(t *testing.T, content string, names ...string) (*Store, string) {
@@ -143,7 +149,7 @@ func TestInterruptedReadLeavesPartitionUnread(t *testing.T) {
 	s, _ := openUnread(t, "", nameIn(0, 0), nameIn(0, 1))
 
 	readerLeft := func() error { return fs.ErrClosed }
-	require.ErrorIs(t, s.List("", readerLeft, ignoreName), fs.ErrClosed)
+	require.ErrorIs(t, listAll(s, "", readerLeft, ignoreName), fs.ErrClosed)
 	require.Equal(t, 1, s.numFiles(), "List shows no progress until it has read the whole partition")
 
 	requireHas(t, s, nameIn(0, 0), true)

@@ -43,7 +43,7 @@ func listReadable(t *testing.T, s *Store) []string {
 		lines = append(lines, line)
 		return nil
 	}
-	require.NoError(t, s.ListReadable("", ignoreProgress, add, add))
+	require.NoError(t, s.List("", ignoreProgress, add, add))
 	return lines
 }
 
@@ -61,7 +61,7 @@ func TestStartWithUnreadablePartitions(t *testing.T) {
 			s := openStore(t, root)
 			require.Equal(t, []string{"00", "02"}, s.Unreadable())
 			require.Equal(t, []string{"00", nameIn(1, 0), "02", nameIn(3, 0)}, listReadable(t, s))
-			require.ErrorIs(t, s.List("", ignoreProgress, ignoreName), files.ErrUnreadable)
+			require.ErrorIs(t, listAll(s, "", ignoreProgress, ignoreName), files.ErrUnreadable)
 			require.NoError(t, s.dir.Writable(), "the whole disk counts as read-only")
 
 			s.retry("00")

@@ -212,22 +212,13 @@ func (s *Store) SweepQuarantine(before time.Time) ([]string, error) {
 	return s.dir.SweepQuarantine(before)
 }
 
-// List calls do with each shard name that is greater than after, in sorted order, until do returns
-// an error. It keeps only one partition in memory. It returns an error if it may have missed a
-// shard, so a disk that is gone does not look empty.
+// List calls do with each shard name that is greater than after, in sorted order. In the place of an
+// unreadable partition's names it calls skip. It keeps only one partition in memory. It returns an
+// error if it may have missed any other shard, so a disk that is gone does not look empty.
 //
 // While it reads a partition, it calls progress whenever the disk has returned something. An error
-// from progress ends the list too.
-func (s *Store) List(after string, progress func() error, do func(name string) error) error {
-	fail := func(partition string) error {
-		return fmt.Errorf("list objects/%s: %w", partition, files.ErrUnreadable)
-	}
-	return s.ListReadable(after, progress, do, fail)
-}
-
-// ListReadable is like List, but in the place of an unreadable partition's names it calls skip. It
-// goes on unless skip returns an error.
-func (s *Store) ListReadable(after string, progress func() error, do, skip func(string) error) error {
+// from one of the three functions ends the list.
+func (s *Store) List(after string, progress func() error, do, skip func(string) error) error {
 	partitions, err := s.dir.AllPartitions()
 	if err != nil {
 		return err

@@ -310,7 +310,7 @@ func TestList(t *testing.T) {
 	}
 	for stop, failure := range map[int]error{0: fs.SkipAll, 9: io.EOF, 15: fs.ErrNotExist, 49: fs.ErrClosed} {
 		calls := 0
-		err := s.List("", ignoreProgress, func(name string) error {
+		err := listAll(s, "", ignoreProgress, func(name string) error {
 			if calls++; name == names[stop] {
 				return failure
 			}
@@ -324,7 +324,7 @@ func TestList(t *testing.T) {
 func requireList(t *testing.T, s *Store, want []string, after string) {
 	t.Helper()
 	list := []string{}
-	err := s.List(after, ignoreProgress, func(name string) error { list = append(list, name); return nil })
+	err := listAll(s, after, ignoreProgress, func(name string) error { list = append(list, name); return nil })
 	require.NoError(t, err, "List fails although the disk is fine")
 	require.Equal(t, want, list, "List does not return the shards after %q, sorted", after)
 }
@@ -340,7 +340,7 @@ func TestListKeepsOnePartition(t *testing.T) {
 	s, late, kept := openStore(t, root), nameIn(1, 1), 0
 	var listed []string
 	var originals []weak.Pointer[byte] // nil once the garbage collector has freed the name
-	require.NoError(t, s.List("", ignoreProgress, func(name string) error {
+	require.NoError(t, listAll(s, "", ignoreProgress, func(name string) error {
 		switch name {
 		case nameIn(0, 0):
 			plant(t, pathOf(root, late), "")
@@ -363,12 +363,12 @@ func TestListOfBrokenDisk(t *testing.T) {
 		plant(t, pathOf(root, nameIn(partition, 0)), "")
 	}
 	lose := func(string) error { return os.RemoveAll(filepath.Join(root, "objects", "f0")) }
-	require.ErrorIs(t, s.List("", ignoreProgress, lose), fs.ErrNotExist,
+	require.ErrorIs(t, listAll(s, "", ignoreProgress, lose), fs.ErrNotExist,
 		"List does not return the error for a partition that has vanished")
 	unplug := func(string) error { _ = os.Rename(root, root+".gone"); return nil } // only the first call renames
-	require.ErrorIs(t, s.List("", ignoreProgress, unplug), files.ErrGone, "List does not return the error of NamesIn")
+	require.ErrorIs(t, listAll(s, "", ignoreProgress, unplug), files.ErrGone, "List does not return the error of NamesIn")
 	require.NoError(t, os.MkdirAll(filepath.Join(root, "objects"), 0o755)) // the empty mount point of a missing disk
-	err := s.List("", ignoreProgress, func(string) error { return nil })
+	err := listAll(s, "", ignoreProgress, func(string) error { return nil })
 	require.ErrorIs(t, err, files.ErrGone, "List does not return the error of Partitions")
 }
 
@@ -381,7 +381,7 @@ func TestListSkipsPartitions(t *testing.T) {
 	for i := range many {
 		plant(t, pathOf(root, nameIn(0, i)), "")
 	}
-	allocations := testing.AllocsPerRun(3, func() { _ = s.List(nameIn(1, 0), ignoreProgress, ignoreName) })
+	allocations := testing.AllocsPerRun(3, func() { _ = listAll(s, nameIn(1, 0), ignoreProgress, ignoreName) })
 	require.Less(t, int(allocations), many, "List reads the partitions before that of after")
 }
 
@@ -391,7 +391,7 @@ func TestListAdopts(t *testing.T) {
 	s, other := openStore(t, root), "00-not-ours"
 	plant(t, pathOf(root, nameIn(0, 0)), "")
 	plant(t, pathOf(root, other), "")
-	require.NoError(t, s.List("", ignoreProgress, func(name string) error {
+	require.NoError(t, listAll(s, "", ignoreProgress, func(name string) error {
 		require.True(t, s.isIndexed(name), "List does not call s.indexIfPresent before do, so readers do not find a listed shard")
 		return nil
 	}), "List fails although the disk is fine")

@@ -23,8 +23,7 @@ type Report struct {
 
 	Warnings []string `json:"warnings"` // what needs attention soon, but fails no check
 
-	Address     string `json:"-"` // of the program that has made this report
-	IndexFormat int    `json:"-"` // 0 if it is not known; only the verdict on older programs needs it
+	Address string `json:"-"` // of the program that has made this report
 
 	ScanInterval time.Duration `json:"-"` // SCAN_INTERVAL
 	PassInterval time.Duration `json:"-"` // of the collector
@@ -52,7 +51,7 @@ type Report struct {
 	OrphansRemoved  int64     `json:"orphansRemoved"`
 	BytesFreed      int64     `json:"bytesFreed"`
 
-	// KeepVersions is the setting KEEP_VERSIONS, or 0 if it is not set. It is nil before release 1.3.
+	// KeepVersions is the setting KEEP_VERSIONS, or 0 if it is not set. It is nil in a report that release 1.2 has saved.
 	KeepVersions *int64 `json:"keepVersions"`
 
 	// OrphansCounted is the start of the last count that has found shards which nothing refers to.
@@ -85,7 +84,10 @@ type Report struct {
 
 	Quotas map[string]metrics.Quota `json:"quotas,omitempty"` // by bucket
 
-	KnownFormat int `json:"knownFormat"` // the highest of the index that maintenance knows; 0 before release 1.2
+	KnownFormat int `json:"knownFormat"` // see package format
+
+	// OtherReleases has the addresses of the data services with another format. They get no requests.
+	OtherReleases []string `json:"otherReleases,omitempty"`
 
 	StoreID string   `json:"storeID"` // for STORE_ID
 	Waiting []string `json:"waiting"` // addresses of empty disks that need STORE_ID to join

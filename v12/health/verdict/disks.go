@@ -32,14 +32,17 @@ func checkDisks(r status.Report) status.Check {
 	if len(r.Waiting) > 0 {
 		c.fail("empty disks need STORE_ID to join: %s", r.Waiting)
 	}
+	for _, address := range r.OtherReleases {
+		c.fail("%s runs another release, so it is not used: install this one there, and keep its disk", address)
+	}
 
 	numUp := 0
 	for _, address := range slices.Sorted(maps.Keys(r.DataServices)) {
 		service := r.DataServices[address]
-		if service.State == "down" {
-			c.fail("%s is down", address)
-		} else {
+		if service.State != "down" {
 			numUp++
+		} else if !slices.Contains(r.OtherReleases, address) {
+			c.fail("%s is down", address)
 		}
 
 		if service.State == "up" && shardsThatFit(service.Free) == 0 {

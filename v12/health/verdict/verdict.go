@@ -23,7 +23,6 @@ const (
 	APIServices   = "api"
 	Writes        = "writes"
 	Clocks        = "clocks"
-	Format        = "format"
 )
 
 // Judge returns all checks, as of r.Time. The store is healthy if each is OK. For an empty report,
@@ -40,7 +39,6 @@ func Judge(r status.Report) []status.Check {
 		checkAPIServices(r),
 		checkWrites(r),
 		checkClocks(r),
-		CheckFormat(r),
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
@@ -45,9 +44,9 @@ import (
 // up waiting processes.
 const onceTimeout = 15 * time.Second
 
-// errSteppedDown means that the active program has stopped its work, and leaves the lease to
-// others.
-var errSteppedDown = errors.New("this program may no longer work")
+// memoryShares divides the memory. A count or its repairs, the moves, the collector and "ok-to-stop" may
+// each hold a reference table. The fifth share is for the scan's small table, and for everything else.
+const memoryShares = 5
 
 // Run runs the maintenance program until ctx is done, and returns its exit code.
 func Run(ctx context.Context, sys service.System) int {
@@ -109,12 +108,6 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg.scrub.Interval = env.Duration("SCAN_INTERVAL", 30*24*time.Hour, "time between the starts of two scans")
 	cfg.scrub.Rate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
 
-	if value := env.Optional("ACCEPT_ROLLBACK", "refused: gostore-admin confirms a restore"); value != "" {
-		// The setting is usually left over from an earlier restore, so do not suggest another rollback.
-		env.Invalidf("ACCEPT_ROLLBACK=%.40q is not supported: unset it. "+
-			`To confirm a restore, see "Go back to a snapshot" in docs/operations.md`, value)
-	}
-
 	return cfg
 }
 
@@ -143,30 +136,16 @@ type program struct {
 }
 
 // runAgainIfReplaced starts from scratch whenever another program has become the active one. So this
-// one stands by, and keeps nothing that would be outdated when it takes over again. It does the
-// same when the index gets the format of a later release, and then waits without the lease.
+// one stands by, and keeps nothing that would be outdated when it takes over again.
 func runAgainIfReplaced(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
 	for {
 		err := run(ctx, cfg, stats, log)
-		if !errors.Is(err, standby.ErrReplaced) && !errors.Is(err, errSteppedDown) {
+		if !errors.Is(err, standby.ErrReplaced) {
 			return err
 		}
 
 		log.Info("starting again as a standby", "reason", err)
-		cfg.elasticsearch.AcceptsTooNew = true // stay up, so that the health check says why
 	}
-}
-
-// tableBytes limits the memory of this process, and returns the share of one reference table.
-// A count or its repairs, the moves, the collector and "ok-to-stop" may each hold one.
-// The fifth share is for the scan's small table, and for everything else.
-func tableBytes(memoryLimit string, log *slog.Logger) int64 {
-	limit, err := budget.ApplyLimit(memoryLimit)
-	if err != nil { // not fatal, because version 1.0 accepts any limit
-		log.Warn("reference tables get their default size", "reason", err)
-		return 0
-	}
-	return limit / 5
 }
 
 func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
@@ -176,7 +155,12 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 	broker.Network = cfg.network
 
-	cfg.elasticsearch.TableBytes = tableBytes(cfg.memoryLimit, log)
+	memoryLimit, err := budget.ApplyLimit(cfg.memoryLimit)
+	if err != nil {
+		return err
+	}
+
+	cfg.elasticsearch.TableBytes = memoryLimit / memoryShares
 	cfg.elasticsearch.LongListings = true
 	metadata, err := es.New(cfg.elasticsearch, stats, log)
 	if err != nil {
@@ -319,7 +303,7 @@ func newCommands(metadata *es.Client, log *slog.Logger) *control.Commands {
 }
 
 // serve answers HTTP requests, and works once this program is active. It returns when ctx is done,
-// or with standby.ErrReplaced or errSteppedDown.
+// or with standby.ErrReplaced or es.ErrTooNew.
 func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
 	listener, err := cfg.address.Listen(cfg.certs.Optional)
 	if err != nil {
@@ -360,14 +344,15 @@ func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, l
 		return err
 	}
 
-	cause := context.Cause(ctx)
-	switch {
-	case errors.Is(cause, standby.ErrReplaced):
+	if cause := context.Cause(ctx); isReplaced(cause) {
 		return cause
-	case errors.Is(cause, es.ErrTooNew):
-		return fmt.Errorf("%w: %w", errSteppedDown, cause)
 	}
 	return nil
+}
+
+// isReplaced reports whether this program has stopped because the work now belongs to another one.
+func isReplaced(cause error) bool {
+	return errors.Is(cause, standby.ErrReplaced) || errors.Is(cause, es.ErrTooNew)
 }
 
 // work runs all workers and exports their metrics, until ctx is done.
@@ -399,9 +384,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	p.startup.Finish()
 	<-ctx.Done()
 
-	cause := context.Cause(ctx)
-	isReplaced := errors.Is(cause, standby.ErrReplaced) || errors.Is(cause, es.ErrTooNew)
-	if !isReplaced { // otherwise the active program continues the journal
+	if !isReplaced(context.Cause(ctx)) { // otherwise the active program continues the journal
 		p.journal.Finish(ctx)
 	}
 }

@@ -1,8 +1,6 @@
 package app
 
 import (
-	"log/slog"
-	"runtime/debug"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,10 +11,8 @@ func TestTablesFitIntoMemory(t *testing.T) {
 		limit      = 1 << 30
 		references = 10_000_000 * 40 // bytes
 	)
-	before := debug.SetMemoryLimit(limit)
-	defer debug.SetMemoryLimit(before)
 
-	share := tableBytes("1GiB", slog.New(slog.DiscardHandler))
+	share := int64(limit / memoryShares)
 	require.Less(t, 4*share+references/16, int64(limit), "four walks and a scan do not fit")
 
 	// A full table frees an eighth, in whole partitions.

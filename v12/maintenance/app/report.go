@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/es"
+	"gostore/chapter12/format"
 	"gostore/chapter12/health/status"
 	"gostore/chapter12/health/verdict"
 	"gostore/chapter12/tenants/buckets"
@@ -48,10 +48,8 @@ func (p *program) report(ctx context.Context) status.Report {
 	report.Quotas = p.quotas.Latest()
 	report.Warnings = append(report.Warnings, p.quotas.Warnings()...)
 
-	report.KnownFormat = es.Format
-	if len(verdict.OlderPrograms(report)) > 0 {
-		report.IndexFormat, _ = p.metadata.CurrentFormat(ctx) // after an error, the check is unknown
-	}
+	report.KnownFormat = format.Current
+	report.OtherReleases = p.dataServices.OtherReleases(report.StoreID)
 
 	report.Time = time.Now()
 	report.Checks = verdict.Judge(report)

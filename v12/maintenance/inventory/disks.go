@@ -43,8 +43,6 @@ type heartbeats interface {
 // prober is implemented by objectstream.Client.
 type prober interface {
 	ProbedStatus(ctx context.Context, address string) (objectstream.Status, error)
-	MayRemove(ctx context.Context, address, name string) error
-	Used(ctx context.Context, address string) (int64, error)
 }
 
 // NewDisks returns the disks of the live data services. Only Probe works without Run.
@@ -54,8 +52,8 @@ func NewDisks(dataServices heartbeats, dataClient prober) *Disks {
 	return d
 }
 
-// Probe returns the status of a data service after a new probe of its disk. The status always has a
-// Disk. The free space also replaces that of the last heartbeat.
+// Probe returns the status of a data service after a new probe of its disk. The free space also
+// replaces that of the last heartbeat.
 func (d *Disks) Probe(ctx context.Context, address string) (objectstream.Status, error) {
 	began := time.Now()
 	status, err := d.dataClient.ProbedStatus(ctx, address)
@@ -64,28 +62,12 @@ func (d *Disks) Probe(ctx context.Context, address string) (objectstream.Status,
 	}
 	d.Restarts.Note(address, status.Clock)
 
-	if status.Disk == nil {
-		status.Disk = d.askOldRelease(ctx, address)
-		return status, nil
-	}
-
 	d.dataServices.NoteProbe(address, heartbeat.Probe{
 		Began:          began.Add(-max(status.Disk.Age, 0)),
 		Free:           status.Disk.Free,
 		FreeForRepairs: status.Disk.FreeForRepairs,
 	})
 	return status, nil
-}
-
-// askOldRelease asks a data service before release 1.3 for one fact at a time. Its heartbeats always
-// have the present free space.
-func (d *Disks) askOldRelease(ctx context.Context, address string) *objectstream.Disk {
-	// Ask about a name that no shard has, and so is never in use. A refusal then means that the
-	// data service cannot delete at all.
-	removeErr := d.dataClient.MayRemove(ctx, address, "unused")
-
-	used, _ := d.dataClient.Used(ctx, address) // only for the report, which then shows 0
-	return &objectstream.Disk{Used: used, CanDelete: removeErr == nil}
 }
 
 // probeAll probes the disks of all live data services, and remembers the results.

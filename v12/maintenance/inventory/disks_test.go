@@ -20,9 +20,7 @@ type oneDisk struct {
 	status    objectstream.Status
 	statusErr error
 
-	removeErr   error
-	oldRequests int // that only a data service before release 1.3 needs
-	noted       []heartbeat.Probe
+	noted []heartbeat.Probe
 }
 
 func (d *oneDisk) Live() ([]string, error)                   { return []string{"a"}, nil }
@@ -41,49 +39,24 @@ func (d *oneDisk) respond(status objectstream.Status, err error) {
 	d.statusErr = err
 }
 
-func (d *oneDisk) MayRemove(context.Context, string, string) error {
-	d.oldRequests++
-	return d.removeErr
-}
-
-func (d *oneDisk) Used(context.Context, string) (int64, error) {
-	d.oldRequests++
-	return 7, nil
-}
-
-// TestStatusIsOneRequest fails if a data service is asked for each fact, or if the last probe of a
-// hung disk passes for a new one.
-func TestStatusIsOneRequest(t *testing.T) {
+// TestProbeKeepsItsAge fails if the last probe of a hung disk passes for a new one.
+func TestProbeKeepsItsAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := &objectstream.Disk{Age: time.Minute, Used: 1, Free: 2, FreeForRepairs: 3}
+		disk := objectstream.Disk{Age: time.Minute, Used: 1, Free: 2, FreeForRepairs: 3}
 		a := &oneDisk{status: objectstream.Status{Disk: disk}}
 
 		status, err := NewDisks(a, a).Probe(t.Context(), "a")
 		require.NoError(t, err)
 		require.Equal(t, a.status, status)
-		require.Zero(t, a.oldRequests)
 		require.Equal(t, []heartbeat.Probe{{Began: time.Now().Add(-time.Minute), Free: 2, FreeForRepairs: 3}}, a.noted)
 	})
-}
-
-// TestStatusOfOldRelease fails if a data service of release 1.2 looks full, empty or unable to
-// delete during an upgrade.
-func TestStatusOfOldRelease(t *testing.T) {
-	for _, removeErr := range []error{nil, errors.New("read-only")} {
-		a := &oneDisk{removeErr: removeErr}
-
-		status, err := NewDisks(a, a).Probe(t.Context(), "a")
-		require.NoError(t, err)
-		require.Equal(t, &objectstream.Disk{Used: 7, CanDelete: removeErr == nil}, status.Disk)
-		require.Empty(t, a.noted, "only its heartbeats have the free space")
-	}
 }
 
 // TestSilentDiskIsAskedAgain fails if maintenance overlooks a restart because the new process has
 // sent its first heartbeat before it could respond.
 func TestSilentDiskIsAskedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &oneDisk{status: objectstream.Status{Clock: "first 1"}}
+		a := &oneDisk{status: objectstream.Status{Clock: "first 1", Disk: objectstream.Disk{Used: 7}}}
 		disks := NewDisks(a, a)
 		go disks.Run(t.Context())
 		disks.Refresh(t.Context())

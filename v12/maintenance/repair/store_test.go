@@ -189,7 +189,7 @@ func (s *fakeStore) Probe(ctx context.Context, address string) (objectstream.Sta
 	}
 
 	removeErr := s.request("mayRemove " + address)
-	current.Disk = &objectstream.Disk{Used: fileSize, CanDelete: removeErr == nil}
+	current.Disk = objectstream.Disk{Used: fileSize, CanDelete: removeErr == nil}
 	return current, nil
 }
 

@@ -120,7 +120,7 @@ func (s *store) Status(_ context.Context, address string) (objectstream.Status, 
 	if d.process == "" {
 		return objectstream.Status{}, errors.New("down")
 	}
-	return objectstream.Status{Clock: d.process, Unreadable: d.unreadable, Disk: &objectstream.Disk{CanDelete: true}}, nil
+	return objectstream.Status{Clock: d.process, Unreadable: d.unreadable, Disk: objectstream.Disk{CanDelete: true}}, nil
 }
 
 func (s *store) Probe(ctx context.Context, address string) (objectstream.Status, error) {

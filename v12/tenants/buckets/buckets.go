@@ -72,10 +72,14 @@ type Store struct {
 	changedAt time.Time // when this service last changed the document
 }
 
+// allBuckets is the content of the document.
+type allBuckets struct {
+	Buckets map[string]Bucket `json:"buckets"`
+}
+
 // snapshot is one state of the document. Requests share it, so it is never modified.
 type snapshot struct {
 	buckets  map[string]Bucket
-	content  allBuckets
 	document *es.Document // nil before the first read
 }
 
@@ -159,11 +163,7 @@ func (s *Store) loadIfChanged(ctx context.Context, cached snapshot) (snapshot, e
 		return snapshot{}, err
 	}
 
-	all, err := content.decode()
-	if err != nil {
-		return snapshot{}, err
-	}
-	return snapshot{buckets: all, content: content, document: document}, nil
+	return snapshot{buckets: content.Buckets, document: document}, nil
 }
 
 // Change calls edit with all buckets and stores the result. If another API service has changed them
@@ -187,18 +187,7 @@ func (s *Store) Change(ctx context.Context, edit func(map[string]Bucket) error) 
 			return err
 		}
 
-		content, err := current.with(all)
-		if err != nil {
-			return err
-		}
-
-		// An API service's last check may be older than the read. This one proves that edit has
-		// understood the buckets, and Save fails if they have changed since.
-		if err := s.Metadata.CheckFormat(ctx); err != nil {
-			return err
-		}
-
-		err = document.Save(ctx, content)
+		err = document.Save(ctx, allBuckets{Buckets: all})
 		if errors.Is(err, es.ErrConflict) {
 			continue
 		}

@@ -194,7 +194,7 @@ func (s *Store) EndLeftoverRules(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if current.content.Buckets == nil {
+	if current.buckets == nil {
 		return nil // if somebody has deleted their document, the buckets may come back
 	}
 

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/jsonfields"
 )
 
 const (
@@ -50,7 +49,7 @@ type Document struct {
 
 // LoadLimits returns the quotas. The error may wrap ErrDamaged.
 func LoadLimits(ctx context.Context, metadata *es.Client) (Limits, error) {
-	content, _, err := load(ctx, metadata.Document(DocumentID))
+	content, err := load(ctx, metadata.Document(DocumentID))
 	return content.Limits, err
 }
 
@@ -59,7 +58,7 @@ func LoadLimits(ctx context.Context, metadata *es.Client) (Limits, error) {
 func ChangeLimits(ctx context.Context, metadata *es.Client, edit func(Limits) error) error {
 	document := metadata.Document(DocumentID)
 	for {
-		content, others, err := load(ctx, document)
+		content, err := load(ctx, document)
 		if err != nil {
 			return err
 		}
@@ -67,34 +66,28 @@ func ChangeLimits(ctx context.Context, metadata *es.Client, edit func(Limits) er
 			return err
 		}
 
-		encoded, err := others.Marshal(content)
-		if err != nil {
-			return err
-		}
-		err = document.Save(ctx, json.RawMessage(encoded))
+		err = document.Save(ctx, content)
 		if !errors.Is(err, es.ErrConflict) {
 			return err
 		}
 	}
 }
 
-// load returns the content of the document with the limits, and the fields of later releases.
-func load(ctx context.Context, document *es.Document) (Document, jsonfields.Unknown, error) {
+// load returns the content of the document with the limits.
+func load(ctx context.Context, document *es.Document) (Document, error) {
 	source := json.RawMessage("{}")
 	if err := document.Load(ctx, &source); err != nil {
-		return Document{}, "", err
+		return Document{}, err
 	}
 
 	var content Document
 	if err := json.Unmarshal(source, &content); err != nil {
-		return Document{}, "", fmt.Errorf("%w: %w", ErrDamaged, err)
+		return Document{}, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if content.Limits == nil {
 		content.Limits = Limits{}
 	}
-
-	others, err := jsonfields.FindUnknown(source, content)
-	return content, others, err
+	return content, nil
 }
 
 // LoadCount returns the count that was published last, or the zero value.
