@@ -71,14 +71,8 @@ groups:
         for: 2m
         annotations:
           summary: "a PUT would fail, or that cannot be checked: run gostore-admin status"
-      - alert: GostoreOlderProgramRuns # from chapter 12 on; it does not wait, because locks may be lost
-        expr: gostore_maintenance_check{check="format"} == 0
-        annotations:
-          summary: "a program that does not know object lock is running: gostore-admin status names it"
       - alert: GostoreIsNotHealthy # from chapter 12 on; all checks without an alert of their own
-        expr: >-
-          gostore_maintenance_check{check!~"redundancy|journal|writes"} < 1
-            unless gostore_maintenance_check{check="format"} == 0
+        expr: gostore_maintenance_check{check!~"redundancy|journal|writes"} < 1
         for: 20m # so that a reboot does not fire it
         annotations:
           summary: "the check {{ $labels.check }} is not ok: run gostore-admin status"

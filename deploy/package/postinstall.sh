@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs after an installation or an upgrade. It starts and restarts nothing: the operator does that, one machine at a time.
+# Runs after an installation or an upgrade. It starts and restarts nothing: the operator does that.
 set -e
 
 if ! getent group gostore >/dev/null; then

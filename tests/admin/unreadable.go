@@ -61,9 +61,8 @@ func unreadableDirectoryAtStart(t *testing.T, s *suite.Store) {
 	require.NoError(t, s.GetAll(t, putInto(t, s, "00", "01", "02", "03", "04", "80")))
 	s.AwaitJournal(t)
 
-	// Maintenance of 1.1.0 does not ask for unreadable partitions. Its list must not look complete.
-	list, err := s.Do(t.Context(), http.MethodGet, data[3].URL()+"/maintenance/?after=0&progress", nil)
-	require.True(t, err != nil || list.Status != http.StatusOK, "%s", list.Body)
+	list := s.Send(t, http.MethodGet, data[3].URL()+"/maintenance/?after=0", nil)
+	require.Contains(t, string(list.Body), "unreadable ", "the list looks complete")
 }
 
 // unreadableDiskRetires breaks a directory of a running disk, and follows the manual.

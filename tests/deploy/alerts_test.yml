@@ -98,7 +98,6 @@ tests:
       - {series: 'gostore_maintenance_check{check="collector"}', values: 0x9 -1x20}
       - {series: 'gostore_maintenance_check{check="redundancy"}', values: -1x9 0x20}
       - {series: 'gostore_maintenance_check{check="writes"}', values: 0x30}
-      - {series: 'gostore_maintenance_check{check="format"}', values: -1x14 0x15}
       - {series: gostore_maintenance_redundant, values: 0x30}
       - {series: gostore_maintenance_pass_age_seconds, values: 20000x30}
       - {series: gostore_maintenance_interval_seconds, values: 3600x30}
@@ -112,20 +111,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="GostoreWritesFail",check="writes"}', value: 1}
           - {labels: '{alertname="GostoreIsNotHealthy",check="collector"}', value: 1}
-          - {labels: '{alertname="GostoreOlderProgramRuns",check="format"}', value: 1}
           - {labels: '{alertname="GostoreRedundancyIsReduced",check="redundancy"}', value: 1}
-
-  - name: an older program is an alert at once, but missed heartbeats are not
-    interval: 1m
-    input_series:
-      - {series: 'gostore_maintenance_check{check="format"}', values: 1 -1 0 1}
-    alert_rule_test:
-      - {alertname: GostoreOlderProgramRuns, eval_time: 1m}
-      - alertname: GostoreOlderProgramRuns
-        eval_time: 2m
-        exp_alerts:
-          - exp_labels: {check: format}
-            exp_annotations: {summary: "a program that does not know object lock is running: gostore-admin status names it"}
 
   - name: before chapter 12, the age of the last pass tells that the collector is late
     interval: 1m

@@ -53,7 +53,7 @@ func emptyDisksWait(t *testing.T, s *suite.Store) {
 // refuse this store. Without the setting it replaces the member, and from then on the setting is an error.
 func diskOfAnotherStore(t *testing.T, s *suite.Store) {
 	s, _ = withObjects(t, s, 1)
-	p, ours := s.Cluster.Data[0], http.Header{"Gostore-Store": {s.Cluster.StoreID()}}
+	p, ours := s.Cluster.Data[0], http.Header{"Gostore-Store": {s.Cluster.StoreID()}, "Gostore-Format": {"3"}}
 	require.NoError(t, p.Stop())
 	require.NoError(t, os.RemoveAll(p.Root))
 	restartWith(t, p, "STORE_ID=other/store")

@@ -23,8 +23,9 @@ const upgradeAdvice = "upgrade this machine"
 
 // Formats, as fields for addToMeta.
 const (
-	ownFormat   = `{"format":2}`
-	laterFormat = `{"format":3}`
+	earlierFormat = `{"format":2}`
+	ownFormat     = `{"format":3}`
+	laterFormat   = `{"format":4}`
 )
 
 // laterFormatIsRefused raises the format of a running store. Every program must refuse it, also
@@ -37,9 +38,9 @@ func laterFormatIsRefused(t *testing.T, s *suite.Store) {
 	standby := j.StartStandby(t)
 
 	j.addToMeta(laterFormat)
-	suite.AwaitLine(t, active.LogFile(), "msg=waiting for=\"the store has the format")
-	for _, url := range []string{j.API[0], j.API[1], active.URL(), standby.URL()} {
-		j.awaitTooNew(url + "/healthz")
+	suite.AwaitLine(t, active.LogFile(), "error: the store has the format of a later release")
+	for _, url := range []string{j.API[0], j.API[1], standby.URL()} {
+		j.awaitRefusal(url+"/healthz", upgradeAdvice)
 	}
 	writes := j.countWrites()
 
@@ -52,7 +53,7 @@ func laterFormatIsRefused(t *testing.T, s *suite.Store) {
 	for _, command := range []string{
 		"status", "at-risk", "ok-to-stop any", "usage", "pause", "resume", "scan",
 		"account", "account set alice photos", "account rotate alice", "account revoke alice", "account remove alice",
-		"account reseal", "account reset", "enable object-lock",
+		"account reseal", "account reset", "upgrade",
 	} {
 		j.requireAdminRefuses(command)
 	}
@@ -61,6 +62,7 @@ func laterFormatIsRefused(t *testing.T, s *suite.Store) {
 
 	j.addToMeta(ownFormat)
 	j.RequireWorks(t, "name", body)
+	j.restart(active)
 	suite.AwaitHealthy(t, active, standby)
 
 	j.addToMeta(laterFormat)
@@ -93,11 +95,12 @@ func laterFormatStopsPass(t *testing.T, s *suite.Store) {
 	j.addToMeta(laterFormat)
 	release()
 
-	suite.AwaitLine(t, j.Cluster.Maintenance.LogFile(), "starting again as a standby")
+	suite.AwaitLine(t, j.Cluster.Maintenance.LogFile(), "error: the store has the format of a later release")
 	require.Contains(t, j.elastic("GET /@/_doc/name_1", ""), hash.Of(body).Hex())
 	require.NotContains(t, j.elastic("GET /@/_doc/name_1", ""), "removed")
 
 	j.addToMeta(ownFormat)
+	j.restart(j.Cluster.Maintenance)
 	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
 		if version := j.elastic("GET /@/_doc/name_1", ""); !strings.Contains(version, `"removed":true`) {
 			return fmt.Errorf("the collector has not resumed: %s", version)
@@ -112,7 +115,7 @@ func laterJournalIsRefused(t *testing.T, s *suite.Store) {
 	j, _ := withObject(t, s.Maintained(t))
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 
-	segment := []byte(`{"format":3,"number":"of another type"}` + "\n")
+	segment := []byte(`{"format":4,"number":"of another type"}` + "\n")
 	j.Put(t, "segment", segment) // stores it as a blob
 	readable := fmt.Sprintf("%s:%d", hash.Of(segment).Hex(), len(segment))
 	lost := hash.Of(nil).Hex() + ":100"
@@ -124,10 +127,10 @@ func laterJournalIsRefused(t *testing.T, s *suite.Store) {
 		blob   string
 		format int // in the pointer
 	}{
-		{1, lost, 3},
+		{1, lost, 4},
 		{1, readable, 0},
 		{6, readable, 0},
-		{6, readable, 3},
+		{6, readable, 4},
 	} {
 		head := map[string]any{"format": later.format, "number": last.Number + 1, "blob": later.blob, "previous": last.Blob}
 		for _, disk := range j.Cluster.Data[:later.disks] {
@@ -137,25 +140,6 @@ func laterJournalIsRefused(t *testing.T, s *suite.Store) {
 		j.requireRecoverRefuses()
 		require.JSONEq(t, "{}", j.elastic("GET /@-recovered-*", ""))
 	}
-}
-
-// recoveryKeepsMeta gives the index a field of a later release. Each index that a recovery labels
-// must keep that, and the format.
-func recoveryKeepsMeta(t *testing.T, s *suite.Store) {
-	j, _ := withObject(t, s.Maintained(t))
-	require.NoError(t, j.Cluster.Maintenance.Stop())
-	j.addToMeta(`{"later":{"a":"b"}}`)
-	want := map[string]any{"format": 2.0, "later": map[string]any{"a": "b"}}
-
-	restore := j.snapshot()
-	restore()
-	j.recover("--accept-rollback")
-	require.Subset(t, j.meta("@"), want)
-
-	restore()
-	recovered := j.recover("--accept-loss")
-	require.Subset(t, j.meta(recovered.Index), want)
-	require.Subset(t, j.meta(recovered.OldIndex), want)
 }
 
 // meta returns what the store has noted in the mapping of an index.
@@ -227,14 +211,14 @@ func (j journaled) requireTooNew(text string) {
 	require.NotRegexp(j.t, `admin recover|--accept|account reset`, text)
 }
 
-func (j journaled) awaitTooNew(url string) {
+func (j journaled) awaitRefusal(url, advice string) {
 	j.t.Helper()
 	suite.Eventually(j.t, suite.MaintenanceTimeout, func() error {
 		got, err := j.Do(j.t.Context(), http.MethodGet, url, nil)
 		if err != nil {
 			return err
 		}
-		if got.Status != http.StatusServiceUnavailable || !strings.Contains(string(got.Body), upgradeAdvice) {
+		if got.Status != http.StatusServiceUnavailable || !strings.Contains(string(got.Body), advice) {
 			return fmt.Errorf("%s: %d %s", url, got.Status, got.Body)
 		}
 		return nil

@@ -261,7 +261,7 @@ func storeIsReplaced(t *testing.T, s *suite.Store) {
 		})
 	}
 	await("/healthz")
-	j.elastic("PUT /@/_mapping", `{"_meta":{"store":"NEW"}}`)
+	j.elastic("PUT /@/_mapping", `{"_meta":{"store":"NEW","format":3}}`)
 	await("/objects/missing")
 }
 

@@ -27,7 +27,7 @@ func clientsLeaveReserve(t *testing.T, s *suite.Store) {
 	// Straight to a data service, because API services know from the heartbeats that it is full.
 	p := s.Cluster.Data[0]
 	shard := strings.Repeat("0", 64) + ".0"
-	header := http.Header{"Size": {"8000000"}, "Gostore-Store": {s.Cluster.StoreID()}}
+	header := http.Header{"Size": {"8000000"}, "Gostore-Store": {s.Cluster.StoreID()}, "Gostore-Format": {"3"}}
 	begun := s.SendWith(t, http.MethodPost, p.URL()+"/temp/"+shard, header, nil)
 	suite.RequireStatus(t, http.StatusOK, begun)
 

@@ -354,6 +354,7 @@ func s3StoreOfChapter11(t *testing.T, s *suite.Store) {
 	s = s.Another(t, func(cfg *cluster.Config) {
 		cfg.Dir = dir
 		cfg.Index = old.Cluster.Index()
+		cfg.Upgrades = true
 	})
 	s.RequireWorks(t, b.Name+"/key", []byte("body"))
 	root := NewBucket(t, s).Owner(t, 0).In(b.Name)

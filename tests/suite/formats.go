@@ -37,6 +37,7 @@ func (s *Store) requireShardsRefused(t *testing.T) {
 	header := http.Header{}
 	if s.chapter == 2 { // any name is valid there, but only later chapters send this header
 		header.Set("Gostore-Store", "metadata/other")
+		header.Set("Gostore-Format", "3")
 	}
 	got := s.SendWith(t, http.MethodPut, service.URL()+"/objects/"+fileName, header, content)
 	requireClientError(t, got, "the PUT of a later chapter's shard")

@@ -205,7 +205,7 @@ func (s *Store) decideRemoval(t *testing.T, file string) (remove func() Answer) 
 	RequireStatus(t, http.StatusOK, clock, "reading the clock of a data service")
 
 	removal := base + filepath.Base(file) + "?decided=" + url.QueryEscape(string(clock.Body))
-	ourStore := http.Header{"Gostore-Store": {s.Cluster.StoreID()}}
+	ourStore := http.Header{"Gostore-Store": {s.Cluster.StoreID()}, "Gostore-Format": {"3"}}
 	return func() Answer { return s.SendWith(t, http.MethodDelete, removal, ourStore, nil) }
 }
 

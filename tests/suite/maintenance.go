@@ -395,7 +395,10 @@ func (s *Store) PutOrphan(t *testing.T, other *Store) (body []byte) {
 func badMaintenanceSettings(t *testing.T, s *Store) {
 	settings := []string{
 		"KEEP_VERSIONS=0", "KEEP_VERSIONS=five", "ORPHAN_AGE=1", "SCAN_INTERVAL=-1h", "SCAN_RATE=fast",
-		"MAINTENANCE_FORCE=yes", "DEAD_AGE=15", "ACCEPT_ROLLBACK=yes",
+		"MAINTENANCE_FORCE=yes", "DEAD_AGE=15",
+	}
+	if !journaling().has(s.chapter) {
+		settings = append(settings, "ACCEPT_ROLLBACK=yes")
 	}
 	if planning().has(s.chapter) {
 		settings = append(settings, "REPAIR_RATE=1")

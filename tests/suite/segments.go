@@ -118,7 +118,7 @@ func (s *Store) rebuildIndex(t *testing.T) {
 	s.runRecover(t)
 }
 
-// storeOfChapter11 starts chapter 12 on the disks and the indices of chapter 11. The first checkpoint must copy the old
+// storeOfChapter11 upgrades the disks and the indices of chapter 11. The first checkpoint must copy the old
 // documents, or a recovery would lose everything from before the upgrade. All data services get new addresses, and the
 // journal must not wait for the old ones.
 func storeOfChapter11(t *testing.T, s *Store) {
@@ -134,7 +134,11 @@ func storeOfChapter11(t *testing.T, s *Store) {
 		require.NoError(t, p.Stop())
 	}
 
-	s = s.Another(t, func(cfg *cluster.Config) { cfg.Dir, cfg.Index = dir, old.Cluster.Index() })
+	s = s.Another(t, func(cfg *cluster.Config) {
+		cfg.Dir = dir
+		cfg.Index = old.Cluster.Index()
+		cfg.Upgrades = true
+	})
 	s.RequireWorks(t, name, bodies[2])
 	before := s.versionsOf(t, "")
 	s.rebuildIndex(t)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 )
@@ -47,34 +48,40 @@ func NeedsRecovery(message string) bool {
 // See Config.MayBeLost.
 func (c *Cluster) StartedLost() bool { return c.lost }
 
-// awaitHealthyOrLost is like awaitHealthy, but it also succeeds as soon as the first API service
-// asks for a recovery. It records that in c.lost.
-func (c *Cluster) awaitHealthyOrLost(ctx context.Context, processes []*Process) error {
+// awaitHealthyOrHelp is like awaitHealthy, but it listens to what the first API service asks for. It
+// runs an upgrade, or succeeds as soon as a recovery is needed, if the Config allows that.
+func (c *Cluster) awaitHealthyOrHelp(ctx context.Context, processes []*Process) error {
 	ctx, cancel := context.WithCancel(ctx)
 
+	var upgradeErr error
 	var asking sync.WaitGroup
 	asking.Go(func() {
 		defer cancel()
-		err := c.API[0].awaitLost(ctx)
-		c.lost = err == nil
+
+		_ = poll(ctx, func() (again bool, err error) { // ends with ctx if the store needs no help
+			complaint := fmt.Sprint(c.API[0].healthy(ctx))
+			if c.cfg.Upgrades && strings.Contains(complaint, `run "gostore-admin upgrade"`) {
+				upgradeErr = c.upgrade(ctx)
+			}
+
+			c.lost = c.cfg.MayBeLost && NeedsRecovery(complaint)
+			return !c.lost && upgradeErr == nil, errors.New("the store needs no help")
+		})
 	})
 
 	err := awaitHealthy(ctx, processes)
 	cancel()
 	asking.Wait()
 
-	if c.lost {
+	if c.lost || err == nil {
 		return nil
 	}
-	return err
+	return cmp.Or(upgradeErr, err)
 }
 
-// awaitLost waits until the service reports that the metadata needs a recovery.
-func (p *Process) awaitLost(ctx context.Context) error {
-	return poll(ctx, func() (again bool, err error) {
-		if err := p.healthy(ctx); err != nil && NeedsRecovery(err.Error()) {
-			return false, nil
-		}
-		return true, errors.New("the metadata is not lost")
-	})
+func (c *Cluster) upgrade(ctx context.Context) error {
+	if out, err := c.Admin(ctx, "upgrade").CombinedOutput(); err != nil {
+		return fmt.Errorf("gostore-admin upgrade: %w: %s", err, out)
+	}
+	return nil
 }

@@ -80,6 +80,8 @@ type Config struct {
 	// MayBeLost lets Start succeed if the services are not healthy because they wait for a recovery
 	// of the metadata.
 	MayBeLost bool
+	// Upgrades makes Start run "gostore-admin upgrade" if the services wait for that.
+	Upgrades bool
 }
 
 // Cluster is a running chapter. Its methods may be called concurrently.
@@ -358,8 +360,8 @@ func (c *Cluster) startAll(ctx context.Context) error {
 		return err
 	}
 
-	if c.cfg.MayBeLost {
-		return c.resume(ctx, c.awaitHealthyOrLost)
+	if c.cfg.MayBeLost || c.cfg.Upgrades {
+		return c.resume(ctx, c.awaitHealthyOrHelp)
 	}
 	return c.Resume(ctx)
 }

@@ -167,6 +167,7 @@ func configOf(o options, index string, servers stack.Servers) cluster.Config {
 		Servers:     servers,
 		APIServices: addresses(o.apiPort, o.apiServices),
 		MayBeLost:   cluster.HasAdmin(o.chapter),
+		Upgrades:    cluster.HasAdmin(o.chapter),
 		DebugInfo:   true,
 	}
 

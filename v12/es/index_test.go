@@ -19,7 +19,7 @@ import (
 )
 
 // mappings describes an index of versions. Its store has the identity "first".
-const mappings = `"mappings": {"_meta": {"store": "first"}, "dynamic": false, "properties": {
+const mappings = `"mappings": {"_meta": {"store": "first", "format": 3}, "dynamic": false, "properties": {
 	"name": {"type": "keyword"}, "version": {"type": "long"}, "size": {"type": "long"}, "hash": {"type": "keyword"},
 	"blobs": {"type": "keyword"}
 }}`

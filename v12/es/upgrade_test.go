@@ -12,6 +12,10 @@ import (
 	"gostore/chapter12/es"
 )
 
+func (s *server) upgrader(t *testing.T) es.Indices {
+	return clientWithLog(t, es.Config{URL: s.url, Index: s.index, Admin: true, Upgrades: true}, io.Discard).Indices()
+}
+
 // TestUpgrade checks that a client waits for the upgrade, which keeps the rest of the label.
 func TestUpgrade(t *testing.T) {
 	s := newServer(t)
@@ -21,9 +25,8 @@ func TestUpgrade(t *testing.T) {
 	waiting := s.client(t)
 	require.Equal(t, es.ErrTooOld, waiting.Ready(t.Context()))
 
-	upgrader := clientWithLog(t, es.Config{URL: s.url, Index: s.index, Admin: true, Upgrades: true}, io.Discard)
 	for range 2 {
-		require.NoError(t, upgrader.Indices().Upgrade(t.Context()))
+		require.NoError(t, s.upgrader(t).Upgrade(t.Context()))
 	}
 
 	state, err := waiting.Indices().State(t.Context())
@@ -33,7 +36,7 @@ func TestUpgrade(t *testing.T) {
 	require.NoError(t, waiting.Uploads().Release(t.Context(), []es.Record{{Upload: "u"}}))
 
 	s.setMeta(t, `{"store":"s","outdated":true}`)
-	require.ErrorIs(t, upgrader.Indices().Upgrade(t.Context()), es.ErrOutdated)
+	require.ErrorIs(t, s.upgrader(t).Upgrade(t.Context()), es.ErrOutdated)
 }
 
 // TestUpgradeStopsFirstRelease reads the label and writes a document as release 1.0 does.
@@ -41,8 +44,7 @@ func TestUpgradeStopsFirstRelease(t *testing.T) {
 	s := newServer(t)
 	s.client(t)
 	s.setMeta(t, `{"store":"s"}`)
-	upgrader := clientWithLog(t, es.Config{URL: s.url, Index: s.index, Admin: true, Upgrades: true}, io.Discard)
-	require.NoError(t, upgrader.Indices().Upgrade(t.Context()))
+	require.NoError(t, s.upgrader(t).Upgrade(t.Context()))
 
 	var indices map[string]struct {
 		Mappings struct {
@@ -63,4 +65,32 @@ func TestUpgradeStopsFirstRelease(t *testing.T) {
 		require.NoError(t, response.Body.Close())
 		require.Contains(t, string(body), "pipeline with id [the-store-is-upgraded-to-release-2] does not exist")
 	}
+}
+
+// TestIndexOfChapter7 upgrades the indices that chapter 7 has created. They must get the fields for removed blobs.
+func TestIndexOfChapter7(t *testing.T) {
+	indices := map[string]string{"@": strings.Replace(mappings, `, "format": 3`, "", 1), "@-uploads": `"mappings": {
+		"_meta": {"store": "second"}, "dynamic": false, "properties": {
+		"upload": {"type": "keyword"}, "number": {"type": "long"}, "time": {"type": "long"}, "blob": {"type": "keyword"}
+	}}`}
+	s := newServer(t)
+	for index, fields := range indices {
+		s.send(t, http.MethodPut, "/"+index, "{"+fields+"}")
+	}
+	s.createVersions(t, "x", "h", 3)
+	require.NoError(t, s.upgrader(t).Upgrade(t.Context()))
+	c := s.client(t)
+	for index := range indices {
+		require.Regexp(t, `"removedBlobs?":{"type":"keyword"}`, s.send(t, http.MethodGet, "/"+index, ""))
+	}
+	require.EqualValues(t, 4, addVersion(t, c, es.Metadata{Name: "x"}))
+	require.Len(t, listVersions(t, c, "x"), 4)
+	require.Equal(t, s.index+"/first", storeOf(t, c))
+}
+
+// TestIndexOfChapter5 checks that an index is refused if its versions do not list their blobs.
+func TestIndexOfChapter5(t *testing.T) {
+	s := newServer(t)
+	s.send(t, http.MethodPut, "/@", "{"+strings.Replace(mappings, "blobs", "other", 1)+"}")
+	s.requireRefused(t, "index @ belongs to chapter 5 or earlier")
 }

@@ -2,7 +2,6 @@ package journal
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 
@@ -20,15 +19,12 @@ func (r *Recovery) HasEarlierFormat() bool {
 	if r.hasOldIndex() {
 		return r.old.Format < format.Current
 	}
-	return r.newest.Format < format.Current
+	return isEarlier(r.newest)
 }
 
-// prepareUpgrade does what an upgrade would do before the recovery sets the format.
-func (r *Recovery) prepareUpgrade(ctx context.Context) error {
-	if !r.HasEarlierFormat() {
-		return nil
-	}
-	return r.metadata.Indices().PrepareUpgrade(ctx)
+// isEarlier reports whether an earlier release has written a segment.
+func isEarlier(s segment) bool {
+	return s.Number > 0 && s.Format < format.Current
 }
 
 // checkSegmentFormat returns an error unless an encoded segment has a format that this release knows.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/format"
 )
 
 // A segment is one blob of the journal, with the documents that have changed. Its cursors say up to
@@ -34,6 +35,7 @@ type source interface {
 // segment also moves the cursors of s.
 func (s *segment) next(now time.Time) segment {
 	head := s.Head
+	head.Format = format.Current
 	head.Number++
 	head.Previous = s.Blob
 	head.Blob = es.Blob{}

@@ -157,7 +157,8 @@ func (r *Recovery) Run(ctx context.Context) error {
 	}
 	r.Index = staging.Indices().Name()
 
-	if err := r.prepareUpgrade(ctx); err != nil {
+	// Even long after an upgrade, the new index must keep earlier releases out.
+	if err := r.metadata.Indices().PrepareUpgrade(ctx); err != nil {
 		return err
 	}
 
@@ -427,7 +428,7 @@ func (r *Recovery) AcceptRollback(ctx context.Context) error {
 	if err := oldClient.Indices().UnblockWrites(ctx); err != nil {
 		return err
 	}
-	if err := r.prepareUpgrade(ctx); err != nil {
+	if err := r.metadata.Indices().PrepareUpgrade(ctx); err != nil {
 		return err
 	}
 	if err := r.fillGapsOfOldIndex(ctx, oldClient); err != nil {

@@ -52,7 +52,7 @@ func TestExamineOldIndex(t *testing.T) {
 		require.Equal(t, tt.mayBeNewer, r.hasNewestCounter, name)
 
 		epoch := tt.highest + counterStep
-		require.Equal(t, es.IndexMeta{Store: "ours", Epoch: epoch}, r.newMeta, name)
+		require.Equal(t, es.IndexMeta{Store: "ours", Format: 3, Epoch: epoch}, r.newMeta, name)
 		require.Equal(t, &es.Recovered{Segment: 3, Epoch: epoch}, r.counter.Recovered, name)
 		require.Equal(t, min(tt.highest, 20), r.counter.Value, name)
 	}

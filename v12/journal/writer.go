@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/format"
 	"gostore/chapter12/internal/chansync"
 	"gostore/chapter12/internal/fresh"
 	"gostore/common/hash"
@@ -88,7 +87,8 @@ func (w *Writer) round(ctx context.Context, onlyChanges bool) error {
 	}
 	w.lacksOnlyCheckpoint = next.hasAllNew && next.Checkpoint == 0
 
-	if !hasChanges && !isForked {
+	// The first segment after an upgrade is stored even if it is empty.
+	if !hasChanges && !isForked && !isEarlier(newest) {
 		// The newest segment is still up to date.
 		newest.Time = next.Time
 		newest.Complete = next.Complete
@@ -131,11 +131,6 @@ func (w *Writer) readIndex(ctx context.Context, s *segment, index es.State, only
 	hasChanges, err := s.fill(ctx, index, index.GlobalCheckpoints, mayCopy)
 	if err != nil {
 		return false, err
-	}
-
-	if s.Format != format.Current { // the first segment after an upgrade is stored even if it is empty
-		s.Format = format.Current
-		hasChanges = true
 	}
 
 	if err := w.checkIndex(ctx, index, hasChanges); err != nil {

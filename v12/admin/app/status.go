@@ -67,7 +67,11 @@ func (r *report) describeDataServices() []string {
 		}
 
 		if service.State == "down" {
-			rows = append(rows, fmt.Sprintf("%s\t%s\tdown\t-\t-\t-", domain, address))
+			state := service.State
+			if slices.Contains(r.OtherReleases, address) {
+				state = "another release"
+			}
+			rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t-\t-\t-", domain, address, state))
 			continue
 		}
 
@@ -92,7 +96,7 @@ func (r *report) describeWork() []string {
 		left := max(seconds(r.RepairSeconds+r.MoveSeconds), time.Second)
 		lines = append(lines, fmt.Sprintf("work\tblobs to repair or move: %d; time left: at least %v", r.Moving, left))
 	}
-	if r.Blocked != "" {
+	if r.Blocked != "" && len(r.OtherReleases) == 0 { // it would say that those are down
 		lines = append(lines, "blocked\t"+strings.ReplaceAll(r.Blocked, "; ", "\n\t"))
 	}
 	return lines

@@ -55,7 +55,7 @@ func newBlobs(t *testing.T) (c *Blobs, root string) {
 		datalocate.Answer(client, address, shards, log)
 		free := func() (int64, error) { return 1 << 30, nil }
 		running.Go(func() {
-			databeat.Announce(t.Context(), client, address, func() string { return "disk" }, free, nil)
+			databeat.Announce(t.Context(), client, address, func() string { return "disk 1 rack 0 0 3" }, free, nil)
 		})
 	}
 	running.Go(func() { client.Run(t.Context()) })

@@ -42,8 +42,8 @@ func ourMessage(format string, args ...any) rabbitmq.Message {
 // complete adds the missing fields to the start of a heartbeat.
 func complete(start string) []byte {
 	fields := strings.Fields(start)
-	usual := []string{"ADDRESS", "FREE", "ID", "1", "rack", "0", fields[1], "3"}
-	return []byte(strings.Join(append(fields, usual[len(fields):]...), " "))
+	usual := []string{"ADDRESS", "FREE", "ID", "1", "rack", "0", "0", "3"}
+	return []byte(strings.Join(append(fields, usual[min(len(fields), len(usual)):]...), " "))
 }
 
 // send passes a message to a monitor.
@@ -86,7 +86,7 @@ func TestBadHeartbeatsAreIgnored(t *testing.T) {
 		require.Empty(t, monitor.last, "the message %q was recorded, although parse refuses it", message)
 	}
 
-	const prefix = "localhost:1 1 "
+	const prefix = "localhost:1 1 ID 1 rack 0 0 3 "
 	longest := prefix + strings.Repeat("A", maxMessage-len(prefix))
 	send(t, monitor, "%s", longest+"A")
 	require.Empty(t, monitor.last, "a message longer than maxMessage was recorded")
