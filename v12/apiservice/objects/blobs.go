@@ -17,6 +17,7 @@ import (
 	"gostore/chapter12/es"
 	"gostore/chapter12/internal/failedwrite"
 	"gostore/chapter12/rs"
+	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -45,7 +46,7 @@ func NewBlobs(locator *locate.Locator, dataServices *members.Members, shardClien
 	}
 }
 
-// Put stores content of at most MaxPiece bytes as a blob. blobHash must be its hash.
+// Put stores content of at most erasure.MaxWhole bytes as a blob. blobHash must be its hash.
 //
 // Normally each shard takes one request, which also leases it until the returned time. If that
 // fails or is likely to, Put streams the shards instead. Then the time is zero, and the caller needs
@@ -108,6 +109,22 @@ func (b *Blobs) stream(ctx context.Context, blob rs.Blob, content []byte, justSt
 
 	stripes := b.shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content), locations)
 	return b.storeBlob(ctx, blob, stripes)
+}
+
+// Locate returns the data services that already hold shards of a blob, for PutStream.
+func (b *Blobs) Locate(ctx context.Context, blob rs.Blob) (placement.Locations, error) {
+	return b.locator.LocateForWrite(ctx, blob)
+}
+
+// PutStream stores a blob of any size, which it does not lease. It calls lastCheck after the body has
+// ended, and drops the shards if that fails. Pass an error to leases.Client.NoteOrphan.
+//
+// Stripes that are already stored at locations keep their encoding (how they are compressed), so that
+// the old and the new shards can be decoded together.
+func (b *Blobs) PutStream(ctx context.Context, blob rs.Blob, body *hash.Reader, locations placement.Locations,
+	lastCheck func() error) error {
+	stripes := b.shardClient.EncodeStripes(ctx, blob, body, locations)
+	return b.storeBlob(ctx, blob, checkAtEnd(stripes, lastCheck))
 }
 
 // storeBlob writes the shards of a blob to the data services. Equal content is stored once: each
@@ -184,6 +201,33 @@ func (b *Blobs) Open(ctx context.Context, blob rs.Blob, from, to int64) (io.Read
 	decoder := b.shardClient.OpenRange(ctx, blob, locations, from, to)
 	decoder.Search = search // called again if too few shards can be read
 	return b.startOrRetry(ctx, decoder, blob, from, to)
+}
+
+// OpenAtHome is like Open, but guesses that the shards are at their homes, and that tables is right
+// about the blob.
+func (b *Blobs) OpenAtHome(ctx context.Context, blob rs.Blob, tables *erasure.Tables, from, to int64) (
+	io.ReadCloser, error) {
+	homes := b.dataServices.Homes(blob)
+
+	// A shard without a live home is elsewhere, or needs repair. Only a locate can tell.
+	if homes.NumShards() < blob.StoredShards() {
+		return b.Open(ctx, blob, from, to)
+	}
+
+	decoder := b.shardClient.OpenRange(ctx, blob, homes, from, to)
+	decoder.Search = b.locator.Retrying(blob)
+	decoder.Guess(tables)
+	return b.startOrRetry(ctx, decoder, blob, from, to)
+}
+
+// ReadSmall reads a blob of at most erasure.MaxSmall bytes from its homes, into a buffer of its size.
+// It does not retry: after an error, use Open.
+func (b *Blobs) ReadSmall(ctx context.Context, blob rs.Blob, buffer []byte) error {
+	homes := b.dataServices.Homes(blob)
+
+	freePermit := budget.TakePermit(ctx)
+	defer freePermit()
+	return b.shardClient.ReadSmall(ctx, blob, homes, buffer)
 }
 
 // startOrRetry is like startReading, but replaces a decoder that has used a shard of other content.

@@ -44,23 +44,11 @@ func (h *Service) openForGet(ctx context.Context, version es.Metadata, from, to 
 		return h.OpenRange(ctx, version, from, to)
 	}
 
-	guessing := opener{listPieces: h.guesses.list, openBlob: h.openAtHome}
-	return guessing.openRange(ctx, version, from, to)
-}
-
-// openAtHome is like Open, but guesses that the shards are at their homes.
-func (h *Service) openAtHome(ctx context.Context, blob rs.Blob, from, to int64) (io.ReadCloser, error) {
-	homes := h.dataServices.Homes(blob)
-
-	// A shard without a live home is elsewhere, or needs repair. Only a locate can tell.
-	if homes.NumShards() < blob.StoredShards() {
-		return h.Open(ctx, blob, from, to)
+	openAtHome := func(ctx context.Context, blob rs.Blob, from, to int64) (io.ReadCloser, error) {
+		return h.OpenAtHome(ctx, blob, h.guesses.tables, from, to)
 	}
-
-	decoder := h.shardClient.OpenRange(ctx, blob, homes, from, to)
-	decoder.Search = h.locator.Retrying(blob)
-	decoder.Guess(h.guesses.tables)
-	return h.startOrRetry(ctx, decoder, blob, from, to)
+	guessing := opener{listPieces: h.guesses.list, openBlob: openAtHome}
+	return guessing.openRange(ctx, version, from, to)
 }
 
 // list returns the pieces of a version. The caller must not change them. Concurrent calls for one

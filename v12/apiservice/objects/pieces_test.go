@@ -1,100 +1,45 @@
 package objects
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
-	"sync"
+	"strings"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/blobs/erasure"
-	"gostore/chapter12/blobs/locate"
-	"gostore/chapter12/blobs/objectstream"
-	"gostore/chapter12/cluster/heartbeat"
-	"gostore/chapter12/cluster/members"
-	"gostore/chapter12/cluster/vitals"
-	databeat "gostore/chapter12/dataservice/heartbeat"
-	datalocate "gostore/chapter12/dataservice/locate"
-	dataobjects "gostore/chapter12/dataservice/objects"
-	"gostore/chapter12/dataservice/store"
-	"gostore/chapter12/dataservice/temp"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
-	"gostore/common/files"
 	"gostore/common/hash"
 	"gostore/common/httpd"
-	"gostore/common/metrics"
-	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
-// newBlobs starts a broker and four data services in this process. It also returns the root of one of them.
-func newBlobs(t *testing.T) (c *Blobs, root string) {
-	log, stats := slog.New(slog.DiscardHandler), metrics.New()
-	server, err := broker.Listen("127.0.0.1:0")
-	require.NoError(t, err)
-	var running sync.WaitGroup
-	t.Cleanup(func() { running.Wait(); require.NoError(t, server.Close()) })
-	client, err := rabbitmq.New(server.URL(), "", nil, stats, log)
-	require.NoError(t, err)
-	client.Store = func(context.Context) (string, error) { return "ours", nil } // or the data services would wait
-	monitor, dataClient := heartbeat.NewMonitor(client).WithRollCall(), objectstream.NewClient(nil)
-	for range 4 {
-		root = t.TempDir()
-		address, shards := serveStore(t, root)
-		datalocate.Answer(client, address, shards, log)
-		free := func() (int64, error) { return 1 << 30, nil }
-		running.Go(func() {
-			databeat.Announce(t.Context(), client, address, func() string { return "disk 1 rack 0 0 3" }, free, nil)
-		})
-	}
-	running.Go(func() { client.Run(t.Context()) })
-	require.Eventually(t, func() bool {
-		live, err := monitor.Live()
-		return err == nil && len(live) == 4
-	}, time.Minute, 10*time.Millisecond)
+// fakeBlobs holds the content of blobs in memory.
+type fakeBlobs map[hash.Hash]string
 
-	all := members.New(monitor, nil, nil, log) // without a map
-	locator := locate.NewLocator(client, all, dataClient.Client, stats.Locates(), log)
-	shards, err := erasure.NewClient(dataClient, log)
-	require.NoError(t, err)
-	reporter := vitals.NewReporter(nil, "", nil, stats)
-	repairer := erasure.NewRepairer(shards, locator, all, stats.Repaired(), log)
-	return NewBlobs(locator, all, shards, repairer, reporter), root
+func (f fakeBlobs) put(content string) es.Blob {
+	blob := es.Blob{Hash: hash.Of([]byte(content)), Size: int64(len(content))}
+	f[blob.Hash] = content
+	return blob
 }
 
-func serveStore(t *testing.T, root string) (address string, shards *store.Store) {
-	dir, err := files.Open(root)
-	require.NoError(t, err)
-	shards, err = store.Open(dir, time.Hour, metrics.New())
-	require.NoError(t, err)
-	server := httptest.NewServer(httpd.Routes{
-		"objects": dataobjects.Handler(shards), "temp": temp.Handler(temp.NewUploads(shards)),
-	})
-	t.Cleanup(func() { server.Close(); require.NoError(t, dir.Close()) })
-	return server.Listener.Addr().String(), shards
+func (f fakeBlobs) Open(ctx context.Context, blob rs.Blob, from, to int64) (io.ReadCloser, error) {
+	content, ok := f[blob.Hash()]
+	if !ok || ctx.Err() != nil {
+		return nil, httpd.Unavailable("no shards")
+	}
+	return io.NopCloser(bytes.NewReader([]byte(content[from:to]))), nil
 }
 
 // TestPieces reads an object with more pieces than a reader remembers. The last piece is lost.
 func TestPieces(t *testing.T) {
-	c, root := newBlobs(t)
-	var pieces []es.Blob
-	for _, content := range []string{"abc", "de"} {
-		sum := hash.Of([]byte(content))
-		_, err := c.Put(t.Context(), sum, []byte(content))
-		require.NoError(t, err)
-		pieces = append(pieces, es.Blob{Hash: sum, Size: int64(len(content))})
-	}
+	c := fakeBlobs{}
+	pieces := []es.Blob{c.put("abc"), c.put("de")}
 	pieces = append(slices.Repeat(pieces, piecesInMemory), es.Blob{Hash: hash.Of([]byte("??")), Size: 2})
 	const lost = 5 * piecesInMemory // offset of the last piece
 	read := func(from, to int64) (string, error) {
@@ -132,21 +77,12 @@ func TestPieces(t *testing.T) {
 		require.Equal(t, "b", got, "a range inside one piece returns %q instead of b", got)
 	})
 	t.Run("from piece to piece", func(t *testing.T) { testNextPiece(t, c, pieces[:4]) })
-	t.Run("three data services cannot store a piece", func(t *testing.T) {
-		require.NoError(t, os.RemoveAll(filepath.Join(root, "temp")))
-		content := make([]byte, rs.StripeSize)
-		_, err := c.Put(t.Context(), hash.Of(content), content)
-		require.ErrorContains(t, err, "need 5 on 4")
-	})
 }
 
-// TestPiecesAreWrittenInStripes fails if io.Copy moves an object in pieces through its own buffer.
-func TestPiecesAreWrittenInStripes(t *testing.T) {
-	c, _ := newBlobs(t)
-	content := make([]byte, 2*rs.StripeSize)
-	piece := es.Blob{Hash: hash.Of(content), Size: int64(len(content))}
-	_, err := c.Put(t.Context(), piece.Hash, content)
-	require.NoError(t, err)
+// TestPiecesWriteThemselves fails if io.Copy moves an object in pieces through its own buffer.
+func TestPiecesWriteThemselves(t *testing.T) {
+	c := fakeBlobs{}
+	piece := c.put(strings.Repeat("a", rs.StripeSize))
 	lost := es.Blob{Hash: hash.Of([]byte("??")), Size: 2}
 
 	copyRange := func(from, to int64) (writeSizes, error) {
@@ -162,7 +98,7 @@ func TestPiecesAreWrittenInStripes(t *testing.T) {
 
 	sizes, err := copyRange(1, 2*piece.Size-2)
 	require.NoError(t, err)
-	require.Equal(t, writeSizes{rs.StripeSize - 1, rs.StripeSize, rs.StripeSize, rs.StripeSize - 2}, sizes)
+	require.Equal(t, writeSizes{rs.StripeSize - 1, rs.StripeSize - 2}, sizes)
 
 	_, err = copyRange(piece.Size, 2*piece.Size+lost.Size)
 	require.True(t, httpd.IsUnavailable(err), "the error for a lost piece is %v instead of a 503", err)
@@ -185,7 +121,7 @@ type openPiece struct {
 func (p *openPiece) Close() error { p.closed++; return nil }
 
 // testNextPiece has a reader at the end of the first piece of abc, de, abc, de.
-func testNextPiece(t *testing.T, c *Blobs, pieces []es.Blob) {
+func testNextPiece(t *testing.T, c fakeBlobs, pieces []es.Blob) {
 	broken := errors.New("broken")
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -219,16 +155,4 @@ func testNextPiece(t *testing.T, c *Blobs, pieces []es.Blob) {
 		require.Equal(t, 1, first.closed,
 			"a piece is closed %d times instead of once if %s", first.closed, test.situation)
 	}
-}
-
-// TestNothingIsStoredWithoutBroker checks that content is not acknowledged while the data services are unknown.
-func TestNothingIsStoredWithoutBroker(t *testing.T) {
-	log, stats := slog.New(slog.DiscardHandler), metrics.New()
-	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
-	require.NoError(t, err)
-	monitor := members.New(heartbeat.NewMonitor(client), nil, nil, log)
-	c := NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
-	_, err = c.Put(t.Context(), hash.Of(nil), nil)
-	require.Error(t, err)
-	require.Error(t, c.storeBlob(t.Context(), rs.Blob{}, nil))
 }

@@ -110,12 +110,8 @@ func (h *Service) putRegular(ctx context.Context, version es.Metadata, blobHash 
 		return 0, err
 	}
 
-	// Stripes that are already stored at locations keep their encoding (how they are compressed),
-	// so that the old and the new shards can be decoded together.
 	body := hash.NewReader(unverified, blobHash, version.Size)
-	stripes := h.shardClient.EncodeStripes(ctx, blob, body, locations)
-
-	if err := h.storeBlob(ctx, blob, checkAtEnd(stripes, checkVersion)); err != nil {
+	if err := h.PutStream(ctx, blob, body, locations, checkVersion); err != nil {
 		if body.Err() != nil {
 			return 0, body.Err() // the client's fault, not the data services'
 		}
@@ -135,7 +131,7 @@ func (h *Service) locateShards(ctx context.Context, blob rs.Blob) (placement.Loc
 		esReady <- h.esClient.RecentlyReady(ctx)
 	}()
 
-	locations, locateErr := h.locator.LocateForWrite(ctx, blob)
+	locations, locateErr := h.Locate(ctx, blob)
 
 	// Wait even if locating has failed, so that the goroutine does not outlive the request.
 	if err := <-esReady; err != nil {

@@ -49,7 +49,7 @@ func (b *Blobs) CheckSpace(ctx context.Context, size int64) error {
 	}
 
 	const needed = 0 // so that Choose never falls back to data services without space
-	notFull, err := b.dataServices.Choose(rs.NewLayout(MaxPiece).MaxShardSize(), needed)
+	notFull, err := b.dataServices.Choose(rs.NewLayout(erasure.MaxWhole).MaxShardSize(), needed)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/rs"
-	"gostore/common/budget"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
@@ -43,11 +42,7 @@ func (h *Service) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob
 		return errFallback
 	}
 
-	homes := h.dataServices.Homes(blob)
-	freePermit := budget.TakePermit(r.Context())
-	err := h.shardClient.ReadSmall(r.Context(), blob, homes, buffer)
-	freePermit()
-	if err != nil {
+	if err := h.ReadSmall(r.Context(), blob, buffer); err != nil {
 		return errFallback
 	}
 
