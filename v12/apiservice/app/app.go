@@ -14,6 +14,7 @@ import (
 	"gostore/chapter12/apiservice/s3"
 	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/apiservice/versions"
+	"gostore/chapter12/blobs"
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/blobs/locate"
@@ -215,11 +216,11 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	leaseClient.ApplyDefault = defaults.Apply
 	leaseClient.ConfirmBucket = defaults.Confirm
 
-	blobs := objects.NewBlobs(locator, dataServices, shardClient, repairer, reporter)
+	blobStore := blobs.New(locator, dataServices, shardClient, repairer, reporter)
 	quotas := quota.NewLedger(esClient, log)
-	objectService := objects.New(blobs, esClient, leaseClient, quotas, budget.CacheSize(memoryLimit))
+	objectService := objects.New(blobStore, esClient, leaseClient, quotas, budget.CacheSize(memoryLimit))
 	objectService.TimeReached = clocks.AtLeast
-	uploadService := uploads.New(blobs, esClient, leaseClient, uploads.Config{
+	uploadService := uploads.New(blobStore, esClient, leaseClient, uploads.Config{
 		MaxIdle:  cfg.uploadAge,
 		Now:      clocks.AtLeast,
 		SpoolDir: cfg.spoolDir,

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"time"
 
+	"gostore/chapter12/blobs"
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
@@ -22,7 +23,7 @@ import (
 
 // Service stores and serves objects. It is safe for concurrent use.
 type Service struct {
-	*Blobs
+	*blobs.Blobs
 
 	// TimeReached returns the time by which retentions end: see lock.Actor. By default none ends.
 	TimeReached func() time.Time
@@ -34,12 +35,12 @@ type Service struct {
 	guesses     *guesses
 }
 
-// New returns a service that stores the bytes of objects in blobs, and their versions in
+// New returns a service that stores the bytes of objects in blobStore, and their versions in
 // Elasticsearch. What its GETs remember takes at most cacheSize bytes.
-func New(blobs *Blobs, esClient *es.Client, leaseClient *leases.Client, quotas *quota.Ledger,
+func New(blobStore *blobs.Blobs, esClient *es.Client, leaseClient *leases.Client, quotas *quota.Ledger,
 	cacheSize int64) *Service {
 	return &Service{
-		Blobs:       blobs,
+		Blobs:       blobStore,
 		TimeReached: func() time.Time { return time.Time{} },
 		esClient:    esClient,
 		leaseClient: leaseClient,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/blobs"
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/blobs/locate"
@@ -35,9 +36,9 @@ func handlerWithoutServers(t *testing.T) *Service {
 
 	dataServices := members.New(heartbeat.NewMonitor(brokerClient), nil, nil, log)
 	locator := locate.NewLocator(brokerClient, dataServices, nil, stats.Locates(), log)
-	blobs := NewBlobs(locator, dataServices, nil, nil, nil)
+	blobStore := blobs.New(locator, dataServices, nil, nil, nil)
 	leaseClient := leases.New(locator, dataServices.Live, nil, esClient)
-	return New(blobs, esClient, leaseClient, nil, 0)
+	return New(blobStore, esClient, leaseClient, nil, 0)
 }
 
 // TestLocateWaitsForElasticsearch checks that a PUT waits for its check of Elasticsearch even if

@@ -23,7 +23,7 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/blobs"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/accounts"
@@ -41,7 +41,7 @@ const (
 
 // Service handles uploads. It is safe for concurrent use.
 type Service struct {
-	blobs    *objects.Blobs
+	blobs    *blobs.Blobs
 	esClient *es.Client
 	cutter   *cutter
 	maxIdle  time.Duration
@@ -64,9 +64,9 @@ type Config struct {
 }
 
 // New returns a Service.
-func New(blobs *objects.Blobs, esClient *es.Client, leaseClient *leases.Client, cfg Config) *Service {
+func New(blobStore *blobs.Blobs, esClient *es.Client, leaseClient *leases.Client, cfg Config) *Service {
 	return &Service{
-		blobs:    blobs,
+		blobs:    blobStore,
 		esClient: esClient,
 		cutter:   newCutter(cfg.SpoolDir, buffersFor(cfg.MemoryLimit)),
 		maxIdle:  cfg.MaxIdle,

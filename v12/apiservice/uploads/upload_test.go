@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/blobs"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/blobs/locate"
 	"gostore/chapter12/cluster/heartbeat"
@@ -30,7 +31,7 @@ func hopeless(t *testing.T, size int64) *upload {
 	require.NoError(t, err)
 	monitor := members.New(heartbeat.NewMonitor(client), nil, nil, log)
 	s := &Service{cutter: newCutter(t.TempDir(), maxBuffers)}
-	s.blobs = objects.NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
+	s.blobs = blobs.New(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
 	s.esClient, err = es.New(es.Config{URL: "127.0.0.1:1", Index: "none"}, stats, log) // refuses connections
 	require.NoError(t, err)
 	s.leaseClient = leases.New(nil, monitor.Live, nil, s.esClient)

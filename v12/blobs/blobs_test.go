@@ -1,4 +1,4 @@
-package objects
+package blobs
 
 import (
 	"bytes"
@@ -67,7 +67,7 @@ func newBlobs(t *testing.T) (c *Blobs, root string) {
 	require.NoError(t, err)
 	reporter := vitals.NewReporter(nil, "", nil, stats)
 	repairer := erasure.NewRepairer(shards, locator, all, stats.Repaired(), log)
-	return NewBlobs(locator, all, shards, repairer, reporter), root
+	return New(locator, all, shards, repairer, reporter), root
 }
 
 func serveStore(t *testing.T, root string) (address string, shards *store.Store) {
@@ -122,7 +122,7 @@ func TestNothingIsStoredWithoutBroker(t *testing.T) {
 	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
 	require.NoError(t, err)
 	monitor := members.New(heartbeat.NewMonitor(client), nil, nil, log)
-	c := NewBlobs(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
+	c := New(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
 	_, err = c.Put(t.Context(), hash.Of(nil), nil)
 	require.Error(t, err)
 	require.Error(t, c.storeBlob(t.Context(), rs.Blob{}, nil))

@@ -1,4 +1,7 @@
-package objects
+// Package blobs stores bytes on the data services, and reads them by their hash. It knows no names
+// and no versions. A blob is coded into shards, and each shard has a home: a data service that is
+// computed from the hash. So equal content is stored once.
+package blobs
 
 import (
 	"bytes"
@@ -22,8 +25,7 @@ import (
 	"gostore/common/httpd"
 )
 
-// Blobs stores blobs on the data services and reads them by hash. It does not know names and
-// versions. It is safe for concurrent use.
+// Blobs stores and reads blobs. It is safe for concurrent use.
 type Blobs struct {
 	locator      *locate.Locator
 	dataServices *members.Members
@@ -34,8 +36,8 @@ type Blobs struct {
 	quorumFailed failedwrite.Flag // raised when the data services refuse a blob
 }
 
-// NewBlobs returns the blobs on the data services known to dataServices.
-func NewBlobs(locator *locate.Locator, dataServices *members.Members, shardClient *erasure.Client,
+// New returns the blobs on the data services known to dataServices.
+func New(locator *locate.Locator, dataServices *members.Members, shardClient *erasure.Client,
 	repairer *erasure.Repairer, reporter *vitals.Reporter) *Blobs {
 	return &Blobs{
 		locator:      locator,
