@@ -18,16 +18,14 @@ const (
 	copyMemory = 768 << 10
 )
 
-// getCost returns what a GET needs to send a part of a version.
-func getCost(version es.Metadata, requested part) budget.Cost {
-	isOneBlob := version.Pieces == 0
-	if isOneBlob && version.Size <= erasure.MaxSmall {
+// getCost returns what a GET needs to send length bytes of a version.
+func getCost(version es.Metadata, length int64) budget.Cost {
+	if isSmall(version) {
 		return smallCost(version.Size)
 	}
 
-	length := requested.to - requested.from
 	cost := budget.Cost{Bytes: connectionMemory + stripeMemory, Short: length <= erasure.MaxSmall}
-	if isOneBlob {
+	if version.Pieces == 0 { // it is one blob
 		cost.Bytes += erasure.TableMemory(version.Size)
 	}
 	return cost

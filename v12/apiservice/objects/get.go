@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -44,49 +45,65 @@ func (h *Service) Serve(w http.ResponseWriter, r *http.Request, version es.Metad
 	if err != nil {
 		return err
 	}
+
+	return h.Get(r.Context(), version, requested.from, requested.to, func(content io.Reader) error {
+		if requested.partial {
+			requested.writeHeader(w, version.Size)
+		}
+		return send(w, r, content)
+	})
+}
+
+// send writes content as the body of a response. Each write has its own deadline, so it must be short.
+func send(w http.ResponseWriter, r *http.Request, content io.Reader) error {
+	if inMemory, ok := content.(*bytes.Reader); ok { // io.Copy would write it all at once
+		return httpd.Send(w, inMemory, inMemory.Size())
+	}
+
+	// The reader of a blob has a WriteTo method, so io.Copy sends a whole stripe (the bytes that
+	// are decoded together) at a time.
+	_, err := io.Copy(httpd.Stream(w, r), content)
+	return err
+}
+
+// Get calls send with the byte range [from, to) of a version, for a client. A small object normally
+// comes as a *bytes.Reader. Get first waits for the memory that it needs.
+func (h *Service) Get(ctx context.Context, version es.Metadata, from, to int64, send func(io.Reader) error) error {
 	blobHash, err := version.BlobHash()
 	if err != nil {
 		return err
 	}
 
-	release, err := budget.Take(r.Context(), getCost(version, requested))
+	release, err := budget.Take(ctx, getCost(version, to-from))
 	if err != nil {
 		return err
 	}
 	defer release()
 
-	// Try the fast path first, which is for small objects. Pieces is 0 if the object is stored as a
-	// single blob.
-	if version.Pieces == 0 {
-		blob := rs.NewBlob(version.Size, blobHash)
-		err := h.sendSmall(w, r, blob, requested)
+	if isSmall(version) {
+		err := h.sendSmall(ctx, rs.NewBlob(version.Size, blobHash), from, to, send)
 		if !errors.Is(err, errFallback) {
 			return err
 		}
 	}
 
-	err = h.sendStripes(w, r, version, requested)
-	if err != nil && r.Context().Err() == nil {
+	err = h.sendStripes(ctx, version, from, to, send)
+	if err != nil && ctx.Err() == nil {
 		h.guesses.forgetList(version)
 	}
 	return err
 }
 
-// sendStripes streams a part of a version, and decodes one stripe at a time.
-func (h *Service) sendStripes(w http.ResponseWriter, r *http.Request, version es.Metadata, requested part) error {
-	body, err := h.openForGet(r.Context(), version, requested.from, requested.to)
+// sendStripes is Get with a reader that decodes one stripe at a time.
+func (h *Service) sendStripes(ctx context.Context, version es.Metadata, from, to int64,
+	send func(io.Reader) error) error {
+	content, err := h.openForGet(ctx, version, from, to)
 	if err != nil {
 		return err
 	}
-	defer body.Close() // never fails
+	defer content.Close() // never fails
 
-	if requested.partial {
-		requested.writeHeader(w, version.Size)
-	}
-	// The reader of a blob has a WriteTo method, so io.Copy sends a whole stripe (the bytes that
-	// are decoded together) at a time.
-	_, err = io.Copy(httpd.Stream(w, r), body)
-	return err
+	return send(content)
 }
 
 // Head handles HEAD for S3, where a range changes the headers as it does for GET. In plain HTTP,

@@ -39,8 +39,7 @@ func newGuesses(limit int64, fetchList func(context.Context, es.Metadata) ([]es.
 
 // openForGet is like OpenRange, but uses the guesses.
 func (h *Service) openForGet(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
-	isSmall := version.Pieces == 0 && version.Size <= erasure.MaxSmall
-	if isSmall { // sendSmall has already tried the homes
+	if isSmall(version) { // sendSmall has already tried the homes
 		return h.OpenRange(ctx, version, from, to)
 	}
 

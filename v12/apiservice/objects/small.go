@@ -5,12 +5,11 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 
 	"gostore/chapter12/blobs/erasure"
+	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
-	"gostore/common/httpd"
 )
 
 // A small object fits in memory. Each of its shards has a home: a data service that the API service
@@ -21,7 +20,7 @@ import (
 // verified.
 
 // errFallback means that an object has to take the regular path.
-var errFallback = errors.New("not a small object, or not at its home")
+var errFallback = errors.New("the object is not at its homes")
 
 // readSmallBody fills buffer with the body and verifies its hash. Then it checks that
 // Elasticsearch has responded recently, so that an outage does not fill the disks with orphans.
@@ -34,23 +33,20 @@ func (h *Service) readSmallBody(ctx context.Context, body io.Reader, blobHash ha
 	return h.esClient.RecentlyReady(ctx)
 }
 
-// sendSmall sends a small object, or returns errFallback before it has sent anything.
-func (h *Service) sendSmall(w http.ResponseWriter, r *http.Request, blob rs.Blob, requested part) error {
-	buffer, release := h.Buffer(blob.Size())
-	defer release()
-	if buffer == nil { // the object is large
+// isSmall reports whether a stored version is one small blob.
+func isSmall(version es.Metadata) bool {
+	return version.Pieces == 0 && version.Size <= erasure.MaxSmall
+}
+
+// sendSmall is Get for a small object. It may return errFallback instead of calling send.
+func (h *Service) sendSmall(ctx context.Context, blob rs.Blob, from, to int64, send func(io.Reader) error) error {
+	buffer := h.pool.Get(int(blob.Size()))
+	defer h.pool.Put(buffer)
+
+	if err := h.ReadSmall(ctx, blob, buffer); err != nil {
 		return errFallback
 	}
-
-	if err := h.ReadSmall(r.Context(), blob, buffer); err != nil {
-		return errFallback
-	}
-
-	if requested.partial {
-		requested.writeHeader(w, blob.Size())
-	}
-	body := bytes.NewReader(buffer[requested.from:requested.to])
-	return httpd.Send(w, body, body.Size())
+	return send(bytes.NewReader(buffer[from:to]))
 }
 
 // Buffer returns a buffer of size bytes for a small object, and the function that releases it. The
