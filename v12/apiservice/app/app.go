@@ -10,10 +10,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gostore/chapter12/apiservice/native"
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/apiservice/s3"
 	"gostore/chapter12/apiservice/uploads"
-	"gostore/chapter12/apiservice/versions"
 	"gostore/chapter12/blobs"
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
@@ -219,7 +219,6 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	blobStore := blobs.New(locator, dataServices, shardClient, repairer, reporter)
 	quotas := quota.NewLedger(esClient, log)
 	objectService := objects.New(blobStore, esClient, leaseClient, quotas, budget.CacheSize(memoryLimit))
-	objectService.TimeReached = clocks.AtLeast
 	uploadService := uploads.New(blobStore, esClient, leaseClient, uploads.Config{
 		MaxIdle:  cfg.uploadAge,
 		Now:      clocks.AtLeast,
@@ -267,11 +266,18 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		clocks.Ready,
 	}
 
+	nativeService := &native.Service{
+		Objects:     objectService,
+		Metadata:    esClient,
+		Leases:      leaseClient,
+		Quotas:      quotas,
+		TimeReached: clocks.AtLeast,
+	}
 	routes := httpd.Routes{
-		"objects":  objectService.Handler(uploadService.Creation()),
+		"objects":  nativeService.Handler(uploadService.Creation()),
 		"uploads":  uploadService.Handler(),
-		"versions": versions.Handler(esClient),
-		"locate":   locate.Handler(locator),
+		"versions": native.Versions(esClient),
+		"locate":   native.Locate(locator),
 		"healthz":  httpd.Health(healthChecks...),
 	}
 

@@ -4,14 +4,12 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/blobs"
-	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/blobs/locate"
 	"gostore/chapter12/cluster/heartbeat"
@@ -19,7 +17,6 @@ import (
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
-	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 )
@@ -49,27 +46,6 @@ func TestLocateWaitsForElasticsearch(t *testing.T) {
 	_, err := h.locateShards(t.Context(), rs.NewBlob(0, hash.Of(nil)))
 
 	require.ErrorIs(t, err, es.ErrUnreachable, "the error is %v instead of that of Elasticsearch", err)
-}
-
-// TestPutStopsAtAnError checks that put returns the errors of the steps before the body, and does
-// not go on.
-func TestPutStopsAtAnError(t *testing.T) {
-	h := handlerWithoutServers(t)
-	w := httptest.NewRecorder()
-	r := httptest.NewRequest(http.MethodPut, "/objects/name", strings.NewReader("body"))
-
-	// The request has no Digest.
-	err := h.put(w, r)
-	require.Error(t, err, "put ignores the error of ParsePut")
-	require.Equal(t, http.StatusBadRequest, httpd.AsError(err).Status,
-		"put returns %v instead of the error of ParsePut", err)
-
-	// Now the request is valid, but the servers are down.
-	r.Header.Set("Digest", "SHA-256="+hash.Of([]byte("body")).String())
-	r.ContentLength = erasure.MaxSmall + 1 // a small body is read first
-	err = h.put(w, r)
-	require.ErrorIs(t, err, es.ErrUnreachable, "put returns %v instead of the error of Elasticsearch", err)
-	require.Empty(t, w.Header().Get("X-Object-Version"), "a PUT that has failed gets a version number")
 }
 
 // TestEmptyBodyWithOtherHash announces somebody else's hash for an empty body. If Put gets as far

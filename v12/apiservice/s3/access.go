@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/protocol"
 	"gostore/chapter12/tenants/buckets"
 	"gostore/chapter12/tenants/signature"
 )
@@ -174,7 +174,7 @@ func (r *request) adoptQueryHeaders() error {
 		// would let a client disable a signed header.
 		headerName := http.CanonicalHeaderKey("x" + name[1:])
 		isValidName := headerName[0] == 'X'
-		isValidValue := !strings.ContainsFunc(strings.Join(values, ""), objects.IsControl)
+		isValidValue := !strings.ContainsFunc(strings.Join(values, ""), protocol.IsControl)
 		if !isValidName || !isValidValue {
 			return refuse("InvalidArgument", "the query parameter %.80q is not a valid header", name)
 		}

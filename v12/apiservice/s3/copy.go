@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/protocol"
 	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
@@ -182,7 +182,7 @@ func checkSourceConditions(header http.Header, source es.Metadata) error {
 	}
 	quoteETags(conditions)
 
-	if objects.CheckConditions(conditions, withETag(source)) != nil {
+	if protocol.CheckConditions(conditions, withETag(source)) != nil {
 		return refuse("PreconditionFailed", "the source is not what the conditions ask for")
 	}
 	return nil

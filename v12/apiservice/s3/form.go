@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/protocol"
 	"gostore/chapter12/tenants/buckets"
 	"gostore/chapter12/tenants/signature"
 	"gostore/common/httpd"
@@ -254,7 +254,7 @@ func copyFields(header, fields http.Header) error {
 	for name, values := range fields {
 		isRepeated := len(values) > 1
 		isHeader := values[0] != "" && !listHas(nonHeaderFields, name) // a browser also sends empty fields
-		isValid := validFieldName.MatchString(name) && !strings.ContainsFunc(values[0], objects.IsControl)
+		isValid := validFieldName.MatchString(name) && !strings.ContainsFunc(values[0], protocol.IsControl)
 		if isRepeated || (isHeader && !isValid) {
 			return refuse("InvalidArgument", "the field %.80q is repeated, or is not a valid header", name)
 		}

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/protocol"
 )
 
 const metaPrefix = "X-Amz-Meta-"
@@ -42,10 +42,10 @@ func parseUserMeta(header http.Header) (map[string]string, error) {
 		size += len(key) + len(meta[key])
 	}
 
-	if size > maxMetaSize || len(meta) > objects.MaxMetaHeaders {
+	if size > maxMetaSize || len(meta) > protocol.MaxMetaHeaders {
 		return nil, refuse("MetadataTooLarge",
 			"%d headers %s* with %d bytes: at most %d headers with %d bytes are allowed",
-			len(meta), metaPrefix, size, objects.MaxMetaHeaders, maxMetaSize)
+			len(meta), metaPrefix, size, protocol.MaxMetaHeaders, maxMetaSize)
 	}
 	return meta, nil
 }

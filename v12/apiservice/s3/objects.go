@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/protocol"
 	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
@@ -49,7 +50,7 @@ func (s *Service) putObject(w http.ResponseWriter, r *request) error {
 // or nil if the request has none. The check runs when the new version gets its number, so only one
 // of several concurrent requests succeeds.
 func (r *request) writeCondition() leases.Condition {
-	nativeCondition := objects.ConditionOf(r.Header) // as the store's own API checks it
+	nativeCondition := protocol.ConditionOf(r.Header) // as the store's own API checks it
 	if nativeCondition == nil {
 		return nil
 	}
@@ -73,7 +74,7 @@ func (s *Service) parseMetadata(r *request) (es.Metadata, error) {
 		return es.Metadata{}, err
 	}
 
-	headers, err := objects.ContentHeaders(r.Header)
+	headers, err := protocol.ContentHeaders(r.Header)
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -324,9 +325,9 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) error {
 	}
 
 	if r.Method == http.MethodHead {
-		return objects.Head(w, r.Request, withETag(version))
+		return protocol.Head(w, r.Request, withETag(version))
 	}
-	return s.Objects.Serve(w, r.Request, withETag(version))
+	return protocol.Serve(w, r.Request, s.Objects, withETag(version))
 }
 
 // setGetHeaders sets the response headers that describe a version.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/protocol"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/buckets"
@@ -151,7 +151,7 @@ func (s *Service) setBodyChecksum(w http.ResponseWriter, r *request, version es.
 	if r.Header.Get("X-Amz-Checksum-Mode") != "ENABLED" {
 		return nil
 	}
-	if objects.CheckConditions(r.Header, withETag(version)) != nil {
+	if protocol.CheckConditions(r.Header, withETag(version)) != nil {
 		return nil // the content will not be sent
 	}
 

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/protocol"
 	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
@@ -259,7 +259,7 @@ func (s *Service) deleteVersion(r *request, id string) (deletion, error) {
 		return deletion{}, err
 	}
 
-	if condition := objects.ConditionOf(r.Header); condition != nil {
+	if condition := protocol.ConditionOf(r.Header); condition != nil {
 		if err := condition(withETag(version)); err != nil {
 			return deletion{}, err
 		}

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/apiservice/protocol"
 	"gostore/chapter12/es"
 	"gostore/common/httpd"
 )
@@ -114,14 +115,14 @@ func parseCreation(r *http.Request) (es.Record, error) {
 		return es.Record{}, err
 	}
 
-	version, err := objects.ParseMetadata(put)
+	version, err := protocol.ParseMetadata(put)
 	if err != nil {
 		return es.Record{}, err
 	}
 
 	// The digest is optional. ParsePut requires one, and adds it to the metadata.
 	if r.Header.Get("Digest") != "" || r.Header.Get("Repr-Digest") != "" {
-		version, _, err = objects.ParsePut(put) // _ is the hash, which version has too
+		version, _, err = protocol.ParsePut(put) // _ is the hash, which version has too
 		if err != nil {
 			return es.Record{}, err
 		}
@@ -162,7 +163,7 @@ func setMetadataHeaders(header http.Header, uploadMetadata string) error {
 		case "filetype", "contentType":
 			header.Set("Content-Type", string(value))
 		default:
-			header.Set(objects.MetaPrefix+key, string(value))
+			header.Set(protocol.MetaPrefix+key, string(value))
 		}
 	}
 	return nil

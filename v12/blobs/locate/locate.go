@@ -317,3 +317,27 @@ func (l *Locator) sendOverHTTP(ctx context.Context, hexHash string, live []strin
 	}
 	return replies
 }
+
+// heartbeatRound is how long it takes to hear from every data service without a roll call.
+const heartbeatRound = 1500 * time.Millisecond
+
+// LocateAmongAll is like Locate, but does not trust a roll call, which a data service may have
+// missed. If it finds nothing just after connecting, it waits for all heartbeats and asks again.
+func (l *Locator) LocateAmongAll(ctx context.Context, blob rs.Blob) (
+	locations placement.Locations, complete bool, err error) {
+	listeningSince, _ := l.broker.ListeningSince() // Locate reports the error
+	wait := heartbeatRound - time.Since(listeningSince)
+
+	locations, complete, err = l.Locate(ctx, blob)
+	looksAbsent := complete && locations.NumShards() == 0
+	if !looksAbsent || wait <= 0 {
+		return locations, complete, err
+	}
+
+	select {
+	case <-ctx.Done():
+		return locations, false, ctx.Err()
+	case <-time.After(wait):
+		return l.Locate(ctx, blob)
+	}
+}

@@ -1,4 +1,4 @@
-package objects
+package protocol
 
 import (
 	"net/http"
@@ -8,9 +8,9 @@ import (
 	"gostore/common/httpd"
 )
 
-// versionNumberOf returns the N of ?version=N in a request, or 0 if there is none. A malformed
+// VersionNumberOf returns the N of ?version=N in a request, or 0 if there is none. A malformed
 // query is an error, so that the client does not get the wrong version.
-func versionNumberOf(r *http.Request) (int64, error) {
+func VersionNumberOf(r *http.Request) (int64, error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return 0, httpd.Errorf(http.StatusBadRequest, "the query of the URL is malformed: %v", err)
@@ -31,7 +31,7 @@ func versionNumberOf(r *http.Request) (int64, error) {
 
 // refuseVersion returns a 400 if a write has ?version=N, because versions never change.
 func refuseVersion(r *http.Request) error {
-	number, err := versionNumberOf(r)
+	number, err := VersionNumberOf(r)
 	if err != nil {
 		return err
 	}

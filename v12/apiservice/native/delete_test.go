@@ -1,4 +1,4 @@
-package objects
+package native
 
 import (
 	"net/http"

@@ -1,8 +1,9 @@
-package objects
+package native
 
 import (
 	"net/http"
 
+	"gostore/chapter12/apiservice/protocol"
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
 	"gostore/chapter12/tenants/buckets"
@@ -17,7 +18,7 @@ func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	number, err := versionNumberOf(r)
+	number, err := protocol.VersionNumberOf(r)
 	if err != nil {
 		return err
 	}
@@ -36,7 +37,7 @@ func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	marker := es.Metadata{Name: name} // a version without a hash
-	if _, err := h.leaseClient.Add(r.Context(), marker, canDelete); err != nil {
+	if _, err := h.Leases.Add(r.Context(), marker, canDelete); err != nil {
 		return err
 	}
 
@@ -47,7 +48,7 @@ func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
 // deleteVersion removes a version permanently, if that version meets the request's condition. It
 // needs no data service, so it also works for a lost object.
 func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name string, number int64) error {
-	version, err := h.esClient.VersionForSwap(r.Context(), name, number)
+	version, err := h.Metadata.VersionForSwap(r.Context(), name, number)
 	if err != nil {
 		return err
 	}
@@ -57,7 +58,7 @@ func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name str
 
 	// Remove also removes the older versions that S3 clients see as overwritten by this version.
 	// Otherwise they would reappear.
-	bucketStore := &buckets.Store{Metadata: h.esClient}
+	bucketStore := &buckets.Store{Metadata: h.Metadata}
 	actor := lock.Actor{Now: h.TimeReached()} // only S3 can bypass a lock
 	if err := bucketStore.Remove(r.Context(), version, actor); err != nil {
 		return err
@@ -65,4 +66,13 @@ func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name str
 
 	w.WriteHeader(http.StatusNoContent)
 	return nil
+}
+
+// checkWriteCondition returns an error if a write has a condition that the version does not meet.
+func checkWriteCondition(header http.Header, version es.Metadata) error {
+	precondition := protocol.ConditionOf(header)
+	if precondition == nil {
+		return nil
+	}
+	return precondition(version)
 }

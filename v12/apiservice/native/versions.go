@@ -1,10 +1,4 @@
-// Package versions lists the versions of objects.
-//
-//	GET /versions/NAME   every version of one object
-//	GET /versions/       every version of every object
-//
-// Each version is a line of JSON. The lines are sorted by name and version.
-package versions
+package native
 
 import (
 	"bufio"
@@ -30,9 +24,9 @@ const listMemory = 3 << 20
 // They are not objects, so the list leaves them out.
 const internalPrefix = "\x00"
 
-// Handler serves /versions/ and /versions/NAME. It streams the list, so a long list takes no more
-// memory than a short one.
-func Handler(esClient *es.Client) http.Handler {
+// Versions serves /versions/ and /versions/NAME. Each version is a line of JSON, and the lines are
+// sorted by name and version. It streams the list, so a long list takes no more memory than a short one.
+func Versions(esClient *es.Client) http.Handler {
 	get := func(w http.ResponseWriter, r *http.Request) error {
 		return list(w, r, esClient)
 	}

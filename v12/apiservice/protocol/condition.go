@@ -1,4 +1,4 @@
-package objects
+package protocol
 
 import (
 	"errors"
@@ -42,21 +42,12 @@ func ConditionOf(header http.Header) leases.Condition {
 	}
 }
 
-// checkWriteCondition returns an error if a write has a condition that the version does not meet.
-func checkWriteCondition(header http.Header, version es.Metadata) error {
-	precondition := ConditionOf(header)
-	if precondition == nil {
-		return nil
-	}
-	return precondition(version)
-}
-
 // CheckConditions checks the conditional headers of a request against a version, in the order of
 // RFC 9110, section 13.2.2. If a condition is not met, the error is a 412. "*" matches any existing
 // object.
 func CheckConditions(header http.Header, version es.Metadata) error {
 	exists := version.Hash != "" // a missing or deleted object has no hash
-	tag := etag(version)
+	tag := ETag(version)
 	modified := version.Modified()
 
 	ifMatch := header.Values("If-Match")

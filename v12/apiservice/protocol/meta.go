@@ -1,4 +1,4 @@
-package objects
+package protocol
 
 import (
 	"net/http"

@@ -1,0 +1,44 @@
+// Package native serves the store's own API.
+//
+//	PUT      /objects/NAME               stores the body as the newest version of NAME
+//	GET/HEAD /objects/NAME[?version=N]   returns the newest version, or version N
+//	DELETE   /objects/NAME               adds a version that marks the object as deleted
+//	DELETE   /objects/NAME?version=N     removes version N permanently, unless it is locked
+//	GET      /versions/[NAME]            lists the versions of one object, or of all
+//	GET      /locate/HASH                names the data services that hold the shards of a blob
+package native
+
+import (
+	"maps"
+	"net/http"
+	"time"
+
+	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/blobs/leases"
+	"gostore/chapter12/es"
+	"gostore/chapter12/tenants/quota"
+	"gostore/common/httpd"
+)
+
+// Service answers requests for objects.
+type Service struct {
+	Objects  *objects.Service
+	Metadata *es.Client
+	Leases   *leases.Client
+	Quotas   *quota.Ledger
+
+	// TimeReached returns the time by which retentions end: see lock.Actor.
+	TimeReached func() time.Time
+}
+
+// Handler serves /objects/NAME.
+// uploadMethods are the methods that start resumable uploads.
+func (h *Service) Handler(uploadMethods httpd.Methods) http.Handler {
+	methods := httpd.Methods{
+		http.MethodPut:    h.put,
+		http.MethodGet:    h.get,
+		http.MethodDelete: h.delete,
+	}
+	maps.Copy(methods, uploadMethods)
+	return methods
+}

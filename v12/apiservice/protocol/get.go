@@ -1,0 +1,75 @@
+// Package protocol has the parts of HTTP that the protocols share: ranges, conditions, the headers
+// that are stored with a version, and the response to a GET.
+package protocol
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+
+	"gostore/chapter12/apiservice/objects"
+	"gostore/chapter12/es"
+	"gostore/common/httpd"
+)
+
+// Serve sends a version in response to a GET or HEAD. The caller must have set the headers that
+// describe it. HEAD reads only the metadata. Conditions and ranges follow RFC 9110.
+func Serve(w http.ResponseWriter, r *http.Request, store *objects.Service, version es.Metadata) error {
+	if err := CheckConditions(r.Header, version); err != nil {
+		return handleUnmetCondition(w, err)
+	}
+	if r.Method == http.MethodHead {
+		return nil
+	}
+
+	requested, err := partOf(r.Header, ETag(version), version.Size)
+	if err != nil {
+		return err
+	}
+
+	return store.Get(r.Context(), version, requested.from, requested.to, func(content io.Reader) error {
+		if requested.partial {
+			requested.writeHeader(w, version.Size)
+		}
+		return send(w, r, content)
+	})
+}
+
+// send writes content as the body of a response. Each write has its own deadline, so it must be short.
+func send(w http.ResponseWriter, r *http.Request, content io.Reader) error {
+	if inMemory, ok := content.(*bytes.Reader); ok { // io.Copy would write it all at once
+		return httpd.Send(w, inMemory, inMemory.Size())
+	}
+
+	// The reader of a blob has a WriteTo method, so io.Copy sends a whole stripe (the bytes that
+	// are decoded together) at a time.
+	_, err := io.Copy(httpd.Stream(w, r), content)
+	return err
+}
+
+// Head handles HEAD for S3, where a range changes the headers as it does for GET. In plain HTTP,
+// HEAD ignores ranges.
+func Head(w http.ResponseWriter, r *http.Request, version es.Metadata) error {
+	if err := CheckConditions(r.Header, version); err != nil {
+		return handleUnmetCondition(w, err)
+	}
+
+	requested, err := partOf(r.Header, ETag(version), version.Size)
+	if err != nil {
+		return err
+	}
+
+	if requested.partial {
+		requested.writeHeader(w, version.Size)
+	}
+	return nil
+}
+
+// ETag returns the ETag of a version. A version stored over S3 has it in its headers, because S3
+// clients expect the MD5. For all others it is the hash.
+func ETag(version es.Metadata) string {
+	if stored := version.Headers["Etag"]; stored != "" {
+		return stored
+	}
+	return `"` + version.Hash + `"`
+}
