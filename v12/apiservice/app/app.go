@@ -273,9 +273,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Quotas:      quotas,
 		TimeReached: clocks.AtLeast,
 	}
+	tusService := &uploads.Tus{Objects: uploadService}
 	routes := httpd.Routes{
-		"objects":  nativeService.Handler(uploadService.Creation()),
-		"uploads":  uploadService.Handler(),
+		"objects":  nativeService.Handler(tusService.Creation()),
+		"uploads":  tusService.Handler(),
 		"versions": native.Versions(esClient),
 		"locate":   native.Locate(locator),
 		"healthz":  httpd.Health(healthChecks...),

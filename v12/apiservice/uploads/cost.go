@@ -23,14 +23,14 @@ func Cost(size int64) budget.Cost {
 
 // appendWithinBudget is like append, but first waits for the memory and the disk space that the
 // request may need.
-func (u *upload) appendWithinBudget(ctx context.Context, body io.Reader, length int64) error {
-	releaseMemory, err := budget.Take(ctx, Cost(u.size()))
+func (u *Upload) appendWithinBudget(ctx context.Context, body io.Reader, length int64) error {
+	releaseMemory, err := budget.Take(ctx, Cost(u.Size()))
 	if err != nil {
 		return err
 	}
 	defer releaseMemory()
 
-	releaseSpool, err := takeSpool(ctx, u.size())
+	releaseSpool, err := takeSpool(ctx, u.Size())
 	if err != nil {
 		return err
 	}
@@ -50,9 +50,9 @@ func takeSpool(ctx context.Context, size int64) (release func(), err error) {
 
 // cut is like cutter.cut. But a small object gets a buffer of its own, so that it never waits
 // behind the pieces of large ones.
-func (u *upload) cut(body io.Reader, store storeFunc) error {
-	if u.size() <= erasure.MaxSmall {
-		return fillAndStore(make([]byte, u.size()), body, store)
+func (u *Upload) cut(body io.Reader, store storeFunc) error {
+	if u.Size() <= erasure.MaxSmall {
+		return fillAndStore(make([]byte, u.Size()), body, store)
 	}
 	return u.cutter.cut(body, store)
 }

@@ -12,7 +12,7 @@ import (
 // TestSmallUploadNeedsNoCutter checks that a small object cannot wait for a shared buffer, and that
 // its own has the capacity to merge all its pieces.
 func TestSmallUploadNeedsNoCutter(t *testing.T) {
-	u := &upload{first: es.Record{Object: &es.Metadata{Size: 10}}}
+	u := &Upload{first: es.Record{Object: &es.Metadata{Size: 10}}}
 
 	var stored []byte
 	require.NoError(t, u.cut(strings.NewReader("abc"), func(piece []byte) error {

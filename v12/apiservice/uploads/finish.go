@@ -16,10 +16,10 @@ import (
 // for one step of an upload: its start, a piece, the version it tries to add, or its end.
 const pageSize = 1000
 
-// finish adds the version of a complete upload, unless it was already added. The version lists the
-// pieces: the blobs that hold the object's bytes. If the received bytes have the wrong hash, finish
+// Finish adds the version of a complete upload, unless it was already added. The version lists the
+// pieces: the blobs that hold the object's bytes. If the received bytes have the wrong hash, Finish
 // ends the upload instead and returns an error.
-func (u *upload) finish(ctx context.Context) error {
+func (u *Upload) Finish(ctx context.Context) error {
 	if u.last.Number == 0 { // nothing was received, but an empty object needs a piece too
 		if err := u.addPiece(ctx, nil); err != nil {
 			return err
@@ -57,7 +57,7 @@ func (u *upload) finish(ctx context.Context) error {
 // addVersion adds the version exactly once, even if several API services call it. It tries the next
 // free number. If another request takes that number first, the version there says whether it
 // belongs to this upload. If not, addVersion tries again.
-func (u *upload) addVersion(ctx context.Context, version es.Metadata) error {
+func (u *Upload) addVersion(ctx context.Context, version es.Metadata) error {
 	ctx, cancel := es.WithAddTimeout(ctx)
 	defer cancel()
 
@@ -73,7 +73,7 @@ func (u *upload) addVersion(ctx context.Context, version es.Metadata) error {
 	}
 
 	for {
-		current, err := u.find(ctx, u.id()) // another request may be finishing the upload too
+		current, err := u.FindUpload(ctx, u.id()) // another request may be finishing the upload too
 		if err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func (u *upload) addVersion(ctx context.Context, version es.Metadata) error {
 // recordAndCreate first records which number the version will have, and then creates it. So the
 // last record names the only version that this upload may have created. The error is es.ErrExists
 // if another request was faster in either step.
-func (u *upload) recordAndCreate(ctx context.Context, version es.Metadata) error {
+func (u *Upload) recordAndCreate(ctx context.Context, version es.Metadata) error {
 	isRecorded := u.last.Object != nil && u.last.Object.Version == version.Version
 	if !isRecorded {
 		if err := u.addRecord(ctx, es.Record{Object: &version}); err != nil {
@@ -130,7 +130,7 @@ func (u *upload) recordAndCreate(ctx context.Context, version es.Metadata) error
 }
 
 // hasAdded reports whether the version in the last record is durable, and belongs to this upload.
-func (u *upload) hasAdded(ctx context.Context) (bool, error) {
+func (u *Upload) hasAdded(ctx context.Context) (bool, error) {
 	recorded := u.last.Object
 	if recorded == nil {
 		return false, nil
@@ -156,7 +156,7 @@ func (u *upload) hasAdded(ctx context.Context) (bool, error) {
 
 // prepareVersion returns the version to add, or an error if the received bytes do not have the hash
 // that the client has announced.
-func (u *upload) prepareVersion() (es.Metadata, error) {
+func (u *Upload) prepareVersion() (es.Metadata, error) {
 	if u.last.Object != nil { // an earlier request has prepared and recorded it
 		version := *u.last.Object
 		version.Headers = u.first.Object.Headers // without the default retention of that time
@@ -176,7 +176,7 @@ func (u *upload) prepareVersion() (es.Metadata, error) {
 // listPieces returns the pieces of the object in order. It walks backwards through the records, a
 // page at a time: Before is the number of the previous piece's record. Following Before skips
 // pieces that were merged into later ones.
-func (u *upload) listPieces(ctx context.Context) ([]es.Blob, error) {
+func (u *Upload) listPieces(ctx context.Context) ([]es.Blob, error) {
 	var pieces []es.Blob
 
 	number := u.last.Number
@@ -203,7 +203,7 @@ func (u *upload) listPieces(ctx context.Context) ([]es.Blob, error) {
 }
 
 // readRecords returns the records with the numbers first to last, or an error if one is missing.
-func (u *upload) readRecords(ctx context.Context, first, last int64) ([]es.Record, error) {
+func (u *Upload) readRecords(ctx context.Context, first, last int64) ([]es.Record, error) {
 	var numbers []int64
 	for number := first; number <= last; number++ {
 		numbers = append(numbers, number)

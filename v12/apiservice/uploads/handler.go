@@ -16,18 +16,13 @@ package uploads
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"strconv"
 	"sync"
 	"time"
 
-	"gostore/chapter12/blobs"
-	"gostore/chapter12/blobs/leases"
-	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/accounts"
-	"gostore/chapter12/tenants/quota"
 	"gostore/common/httpd"
 )
 
@@ -39,46 +34,15 @@ const (
 	patchTimeout = 20 * time.Second
 )
 
-// Service handles uploads. It is safe for concurrent use.
-type Service struct {
-	blobs    *blobs.Blobs
-	esClient *es.Client
-	cutter   *cutter
-	maxIdle  time.Duration
-	now      func() time.Time
-
-	leaseClient *leases.Client
-	quotas      *quota.Ledger
+// Tus answers requests of tus clients. It is safe for concurrent use.
+type Tus struct {
+	Objects *Service
 
 	runningPatches sync.Map // by upload ID: a channel that is closed when the PATCH ends
 }
 
-// Config has the settings of a Service.
-type Config struct {
-	MaxIdle  time.Duration    // an upload expires if it stores nothing for this long
-	Now      func() time.Time // decides how long an upload has been idle
-	SpoolDir string           // pieces without a buffer wait in this directory
-	Quotas   *quota.Ledger
-
-	MemoryLimit int64 // of the process, in bytes
-}
-
-// New returns a Service.
-func New(blobStore *blobs.Blobs, esClient *es.Client, leaseClient *leases.Client, cfg Config) *Service {
-	return &Service{
-		blobs:    blobStore,
-		esClient: esClient,
-		cutter:   newCutter(cfg.SpoolDir, buffersFor(cfg.MemoryLimit)),
-		maxIdle:  cfg.MaxIdle,
-		now:      cfg.Now,
-
-		leaseClient: leaseClient,
-		quotas:      cfg.Quotas,
-	}
-}
-
 // Creation returns the methods of /objects/NAME that start uploads.
-func (s *Service) Creation() httpd.Methods {
+func (s *Tus) Creation() httpd.Methods {
 	return httpd.Methods{
 		http.MethodPost:    withTusVersion(s.create),
 		http.MethodOptions: options,
@@ -86,7 +50,7 @@ func (s *Service) Creation() httpd.Methods {
 }
 
 // Handler serves /uploads/TOKEN.
-func (s *Service) Handler() http.Handler {
+func (s *Tus) Handler() http.Handler {
 	return withMethodOverride(httpd.Methods{
 		http.MethodHead:    withTusVersion(s.head),
 		http.MethodPatch:   withTusVersion(s.patch),
@@ -96,12 +60,12 @@ func (s *Service) Handler() http.Handler {
 }
 
 // create starts an upload. If the request has a body, create appends it.
-func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
+func (s *Tus) create(w http.ResponseWriter, r *http.Request) error {
 	first, err := parseCreation(r)
 	if err != nil {
 		return err
 	}
-	if err := s.checkQuota(r.Context(), *first.Object); err != nil {
+	if err := s.Objects.CheckQuota(r.Context(), *first.Object); err != nil {
 		return err
 	}
 
@@ -114,7 +78,7 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	token := accounts.SignToken(r.Context(), newToken())
-	upload, err := s.begin(r.Context(), token, first)
+	upload, err := s.Objects.BeginUpload(r.Context(), idOf(token), first)
 	if err != nil {
 		return err
 	}
@@ -124,37 +88,34 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Location", "/uploads/"+token)
 
 	if hasContent {
-		if err := upload.appendWithinQuota(r.Context(), body, r.ContentLength); err != nil {
+		if err := upload.Append(r.Context(), body, r.ContentLength); err != nil {
 			return err
 		}
-	} else if upload.size() == 0 { // no PATCH will follow
-		if err := upload.finish(r.Context()); err != nil {
+	} else if upload.Size() == 0 { // no PATCH will follow
+		if err := upload.Finish(r.Context()); err != nil {
 			return err
 		}
 	}
 
-	upload.setHeaders(w)
+	setHeaders(w, upload)
 	w.WriteHeader(http.StatusCreated)
 	return nil
 }
 
 // setHeaders tells the client how far the upload is, when it expires, and which version it has
 // added.
-func (u *upload) setHeaders(w http.ResponseWriter) {
-	w.Header().Set("Upload-Offset", strconv.FormatInt(u.offset(), 10))
+func setHeaders(w http.ResponseWriter, upload *Upload) {
+	w.Header().Set("Upload-Offset", strconv.FormatInt(upload.Offset(), 10))
+	w.Header().Set("Upload-Expires", upload.Expires().UTC().Format(http.TimeFormat))
 
-	expires := time.UnixMilli(u.last.Time).Add(u.maxIdle)
-	w.Header().Set("Upload-Expires", expires.UTC().Format(http.TimeFormat))
-
-	version := u.last.Object
-	if version != nil && version.Version > 0 {
-		w.Header().Set("X-Object-Version", strconv.FormatInt(version.Version, 10))
+	if number := upload.VersionNumber(); number > 0 {
+		w.Header().Set("X-Object-Version", strconv.FormatInt(number, 10))
 	}
 }
 
 // head tells the client the offset to resume from. If all bytes have arrived but the version is
 // missing, head adds it.
-func (s *Service) head(w http.ResponseWriter, r *http.Request) error {
+func (s *Tus) head(w http.ResponseWriter, r *http.Request) error {
 	id, err := requestedID(r)
 	if err != nil {
 		return err
@@ -164,28 +125,28 @@ func (s *Service) head(w http.ResponseWriter, r *http.Request) error {
 	// be stored yet.
 	s.awaitPatch(r.Context(), id)
 
-	upload, err := s.find(r.Context(), id)
+	upload, err := s.Objects.FindUpload(r.Context(), id)
 	if err != nil {
 		return err
 	}
-	if upload.offset() == upload.size() { // an API service may have died before it added the version
-		if err := upload.finish(r.Context()); err != nil {
+	if upload.Offset() == upload.Size() { // an API service may have died before it added the version
+		if err := upload.Finish(r.Context()); err != nil {
 			return err
 		}
 	}
 
-	upload.setHeaders(w)
+	setHeaders(w, upload)
 	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("Upload-Length", strconv.FormatInt(upload.size(), 10))
-	if upload.first.Metadata != "" {
-		w.Header().Set("Upload-Metadata", upload.first.Metadata)
+	w.Header().Set("Upload-Length", strconv.FormatInt(upload.Size(), 10))
+	if upload.Metadata() != "" {
+		w.Header().Set("Upload-Metadata", upload.Metadata())
 	}
 	return nil
 }
 
 // awaitPatch waits up to patchTimeout for a PATCH of the upload, if this API service is running
 // one.
-func (s *Service) awaitPatch(ctx context.Context, id string) {
+func (s *Tus) awaitPatch(ctx context.Context, id string) {
 	ended, isRunning := s.runningPatches.Load(id)
 	if !isRunning {
 		return
@@ -199,7 +160,7 @@ func (s *Service) awaitPatch(ctx context.Context, id string) {
 }
 
 // patch appends the body to an upload, if the client has sent the right offset.
-func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
+func (s *Tus) patch(w http.ResponseWriter, r *http.Request) error {
 	if r.Header.Get("Content-Type") != contentType {
 		return httpd.Errorf(http.StatusUnsupportedMediaType, "send Content-Type: %s", contentType)
 	}
@@ -218,46 +179,35 @@ func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
 	defer close(ended)
 	defer s.runningPatches.CompareAndDelete(id, ended) // unless a later PATCH has replaced it
 
-	upload, err := s.find(r.Context(), id)
+	upload, err := s.Objects.FindUpload(r.Context(), id)
 	if err != nil {
 		return err
 	}
-	if offset != upload.offset() {
-		return upload.conflictError(r.Context())
+	if offset != upload.Offset() {
+		return upload.ConflictError(r.Context())
 	}
 
 	body := httpd.NewBody(w, r)
-	if err := upload.appendWithinQuota(r.Context(), body, r.ContentLength); err != nil {
+	if err := upload.Append(r.Context(), body, r.ContentLength); err != nil {
 		return err
 	}
 
-	upload.setHeaders(w)
+	setHeaders(w, upload)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// delete ends an upload. This works even if the disks are full. It does not remove the pieces.
-func (s *Service) delete(w http.ResponseWriter, r *http.Request) error {
+// delete ends an upload.
+func (s *Tus) delete(w http.ResponseWriter, r *http.Request) error {
 	id, err := requestedID(r)
 	if err != nil {
 		return err
 	}
 
-	for {
-		upload, err := s.find(r.Context(), id)
-		if err != nil {
-			return err
-		}
-
-		err = upload.addRecord(r.Context(), es.Record{Ended: true})
-		if errors.Is(err, es.ErrExists) { // a PATCH was faster
-			continue
-		}
-		if err != nil {
-			return err
-		}
-
-		w.WriteHeader(http.StatusNoContent)
-		return nil
+	if err := s.Objects.EndUpload(r.Context(), id); err != nil {
+		return err
 	}
+
+	w.WriteHeader(http.StatusNoContent)
+	return nil
 }

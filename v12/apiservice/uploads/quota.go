@@ -8,9 +8,9 @@ import (
 	"gostore/chapter12/tenants/quota"
 )
 
-// checkQuota refuses an upload whose object does not fit now, before the client sends any of it. It
+// CheckQuota refuses an upload whose object does not fit now, before the client sends any of it. It
 // reserves nothing, because the client may never continue.
-func (s *Service) checkQuota(ctx context.Context, version es.Metadata) error {
+func (s *Service) CheckQuota(ctx context.Context, version es.Metadata) error {
 	claim, err := s.quotas.Claim(ctx, quota.Write{Name: version.Name, Size: version.Size, Versioned: true})
 	if err != nil {
 		return err
@@ -20,10 +20,10 @@ func (s *Service) checkQuota(ctx context.Context, version es.Metadata) error {
 	return nil
 }
 
-// appendWithinQuota is like appendWithinBudget, but the body must fit into the bucket's quota. A
-// body of unknown length needs room for all missing bytes.
-func (u *upload) appendWithinQuota(ctx context.Context, body io.Reader, length int64) error {
-	size := u.size() - u.offset()
+// Append is like appendWithinBudget, but the body must fit into the bucket's quota. A body of unknown
+// length needs room for all missing bytes.
+func (u *Upload) Append(ctx context.Context, body io.Reader, length int64) error {
+	size := u.Size() - u.Offset()
 	if length >= 0 {
 		size = min(size, length)
 	}

@@ -2,11 +2,13 @@ package uploads
 
 import (
 	"context"
+	"crypto/rand"
 	"io"
 
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
+	"gostore/common/hash"
 )
 
 // Store stores a body of at most version.Size bytes and returns the version that it adds. The hash
@@ -24,7 +26,8 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 		return s.storeOnePiece(ctx, version, body, precondition, s.cutter.receive)
 	}
 
-	upload, err := s.begin(ctx, newToken(), es.Record{Object: &version})
+	id := hash.Of([]byte(rand.Text())).Hex() // no client can continue this upload
+	upload, err := s.BeginUpload(ctx, id, es.Record{Object: &version})
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -36,11 +39,11 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 }
 
 // storeAll stores the whole body of a new upload, and returns the version that it adds.
-func (u *upload) storeAll(ctx context.Context, body io.Reader) (es.Metadata, error) {
-	if err := u.append(ctx, body, u.size()); err != nil {
+func (u *Upload) storeAll(ctx context.Context, body io.Reader) (es.Metadata, error) {
+	if err := u.append(ctx, body, u.Size()); err != nil {
 		return es.Metadata{}, err
 	}
-	if u.offset() < u.size() { // otherwise append has added the version
+	if u.Offset() < u.Size() { // otherwise append has added the version
 		if err := u.finishShort(ctx, body); err != nil {
 			return es.Metadata{}, err
 		}
@@ -52,20 +55,20 @@ func (u *upload) storeAll(ctx context.Context, body io.Reader) (es.Metadata, err
 
 // finishShort adds the version with the bytes received so far, although the upload expected more.
 // The body must have reached its end: one that has broken off is an error.
-func (u *upload) finishShort(ctx context.Context, body io.Reader) error {
+func (u *Upload) finishShort(ctx context.Context, body io.Reader) error {
 	// A read into an empty buffer consumes nothing. It only shows how the body has ended.
 	if _, err := body.Read(nil); err != io.EOF {
 		return io.ErrUnexpectedEOF
 	}
 
-	u.first.Object.Size = u.offset()
-	return u.finish(ctx)
+	u.first.Object.Size = u.Offset()
+	return u.Finish(ctx)
 }
 
 // end marks an upload as ended, after it has succeeded or failed with uploadErr. Otherwise the
 // maintenance program would keep the uploaded blobs until the upload expires, even if the upload
 // failed or its version is deleted earlier.
-func (u *upload) end(ctx context.Context, uploadErr error) {
+func (u *Upload) end(ctx context.Context, uploadErr error) {
 	record := es.Record{Ended: true, NotAdded: leases.IsNotAdded(uploadErr)}
 
 	// If this fails, the upload expires later.

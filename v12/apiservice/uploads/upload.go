@@ -22,10 +22,10 @@ import (
 	"gostore/common/httpd"
 )
 
-// upload is the state of an upload according to its records: numbered documents in Elasticsearch,
+// Upload is the state of an upload according to its records: numbered documents in Elasticsearch,
 // one for each step. Most steps add a piece, a blob with the next bytes of the object. The struct
 // lives for one request.
-type upload struct {
+type Upload struct {
 	*Service
 	first es.Record    // record 0, which describes the object
 	last  es.Record    // the newest record that this request has seen
@@ -34,9 +34,9 @@ type upload struct {
 	precondition leases.Condition // can refuse the new version; may be nil
 }
 
-// begin starts an upload with a new token. It refuses an object that needs too many pieces, or more
+// BeginUpload starts an upload with a new ID. It refuses an object that needs too many pieces, or more
 // space than the disks have, or that cannot get a version now.
-func (s *Service) begin(ctx context.Context, token string, first es.Record) (*upload, error) {
+func (s *Service) BeginUpload(ctx context.Context, id string, first es.Record) (*Upload, error) {
 	const usedPieces = 0
 	if err := checkPieceLimit(usedPieces, first.Object.Size); err != nil {
 		return nil, err
@@ -48,17 +48,17 @@ func (s *Service) begin(ctx context.Context, token string, first es.Record) (*up
 		return nil, err
 	}
 
-	first.Upload = idOf(token)
+	first.Upload = id
 	first.Time = time.Now().UnixMilli()
 
 	if err := s.esClient.Uploads().BeginUpload(ctx, first); err != nil {
 		return nil, err
 	}
-	return &upload{Service: s, first: first, last: first, sum: sha256.New()}, nil
+	return &Upload{Service: s, first: first, last: first, sum: sha256.New()}, nil
 }
 
-// find returns the state of an upload, or a 404 if it is unknown, has ended or has expired.
-func (s *Service) find(ctx context.Context, id string) (*upload, error) {
+// FindUpload returns the state of an upload, or a 404 if it is unknown, has ended or has expired.
+func (s *Service) FindUpload(ctx context.Context, id string) (*Upload, error) {
 	first, last, err := s.esClient.Uploads().FirstAndLast(ctx, id)
 	if errors.Is(err, es.ErrNotFound) {
 		return nil, notFoundError()
@@ -79,7 +79,7 @@ func (s *Service) find(ctx context.Context, id string) (*upload, error) {
 	}
 
 	// Continue the SHA-256 from the state that was saved with the last piece.
-	u := &upload{Service: s, first: first, last: last, sum: sha256.New()}
+	u := &Upload{Service: s, first: first, last: last, sum: sha256.New()}
 	if last.Piece != nil {
 		if err := u.sum.(encoding.BinaryUnmarshaler).UnmarshalBinary(last.Sum); err != nil {
 			return nil, fmt.Errorf("record %d of upload %s: %w", last.Number, id, err)
@@ -88,33 +88,62 @@ func (s *Service) find(ctx context.Context, id string) (*upload, error) {
 	return u, nil
 }
 
+// EndUpload ends an upload. This works even if the disks are full. It does not remove the pieces.
+func (s *Service) EndUpload(ctx context.Context, id string) error {
+	for {
+		upload, err := s.FindUpload(ctx, id)
+		if err != nil {
+			return err
+		}
+
+		err = upload.addRecord(ctx, es.Record{Ended: true})
+		if !errors.Is(err, es.ErrExists) { // otherwise another request has appended first
+			return err
+		}
+	}
+}
+
 func notFoundError() error {
 	return httpd.Errorf(http.StatusNotFound, "there is no such upload: it may have expired or been ended")
 }
 
-func (u *upload) id() string { return u.first.Upload }
+func (u *Upload) id() string { return u.first.Upload }
 
-// size returns how many bytes the complete object has.
-func (u *upload) size() int64 { return u.first.Object.Size }
+// Size returns how many bytes the complete object has.
+func (u *Upload) Size() int64 { return u.first.Object.Size }
 
-// offset returns how many bytes have been stored.
-func (u *upload) offset() int64 {
+// Offset returns how many bytes have been stored.
+func (u *Upload) Offset() int64 {
 	if u.last.Piece != nil {
 		return u.last.Offset + u.last.Blob.Size
 	}
 	if u.last.Number == 0 { // the upload has just begun
 		return 0
 	}
-	return u.size() // a record without a piece announces the version, after the last piece
+	return u.Size() // a record without a piece announces the version, after the last piece
+}
+
+// Metadata returns the text that the client has given the upload, to get it back unchanged.
+func (u *Upload) Metadata() string { return u.first.Metadata }
+
+// Expires returns when the upload ends unless it stores more.
+func (u *Upload) Expires() time.Time { return time.UnixMilli(u.last.Time).Add(u.maxIdle) }
+
+// VersionNumber returns the number of the version after Finish has succeeded, and 0 while bytes are missing.
+func (u *Upload) VersionNumber() int64 {
+	if u.last.Object == nil {
+		return 0
+	}
+	return u.last.Object.Version
 }
 
 // addRecord creates the record after u.last. It returns es.ErrExists if another request was faster.
-func (u *upload) addRecord(ctx context.Context, record es.Record) error {
+func (u *Upload) addRecord(ctx context.Context, record es.Record) error {
 	return u.addLeasedRecord(ctx, record, time.Time{})
 }
 
 // addLeasedRecord is like addRecord, for a piece that is leased until the given time.
-func (u *upload) addLeasedRecord(ctx context.Context, record es.Record, until time.Time) error {
+func (u *Upload) addLeasedRecord(ctx context.Context, record es.Record, until time.Time) error {
 	record.Upload = u.id()
 	record.Number = u.last.Number + 1
 	record.Time = time.Now().UnixMilli()
@@ -128,8 +157,8 @@ func (u *upload) addLeasedRecord(ctx context.Context, record es.Record, until ti
 
 // append stores the body, and adds the version once the object is complete. If the body breaks off,
 // append stores what has arrived. length is the size of the body, or −1 if unknown.
-func (u *upload) append(ctx context.Context, body io.Reader, length int64) error {
-	missing := u.size() - u.offset()
+func (u *Upload) append(ctx context.Context, body io.Reader, length int64) error {
+	missing := u.Size() - u.Offset()
 	if length > missing {
 		return httpd.Errorf(http.StatusBadRequest,
 			"the body has %d bytes, but only %d are missing: nothing was stored", length, missing)
@@ -153,11 +182,11 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 	if err != nil {
 		return err
 	}
-	if u.offset() < u.size() {
+	if u.Offset() < u.Size() {
 		return nil // the rest comes in a later request
 	}
 
-	if err := u.finish(ctx); err != nil {
+	if err := u.Finish(ctx); err != nil {
 		return err
 	}
 
@@ -170,21 +199,21 @@ func (u *upload) append(ctx context.Context, body io.Reader, length int64) error
 
 // addPiece stores the next piece, and only then records it. So an offset that a client has seen is
 // durable.
-func (u *upload) addPiece(ctx context.Context, piece []byte) error {
+func (u *Upload) addPiece(ctx context.Context, piece []byte) error {
 	blobHash := u.hashPiece(piece)
-	next := es.Piece{Offset: u.offset(), Before: u.last.Number, Count: 1}
+	next := es.Piece{Offset: u.Offset(), Before: u.last.Number, Count: 1}
 	next.Sum, _ = u.sum.(encoding.BinaryMarshaler).MarshalBinary() // never fails for SHA-256
 	if u.last.Piece != nil {
 		next.Count = u.last.Count + 1
 	}
 
 	piece = u.mergeShortPieces(ctx, piece, &next)
-	if next.Offset < u.offset() { // earlier pieces were merged into it
+	if next.Offset < u.Offset() { // earlier pieces were merged into it
 		blobHash = hash.Of(piece)
 	}
 
 	size := int64(len(piece))
-	missing := u.size() - next.Offset - size
+	missing := u.Size() - next.Offset - size
 	if err := checkPieceLimit(next.Count, missing); err != nil {
 		return err
 	}
@@ -200,7 +229,7 @@ func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 	blob := es.Blob{Hash: blobHash, Size: size}
 	err = u.addLeasedRecord(ctx, es.Record{Blob: blob, Piece: &next}, leasedUntil)
 	if errors.Is(err, es.ErrExists) {
-		err = leases.NotAdded(u.conflictError(ctx))
+		err = leases.NotAdded(u.ConflictError(ctx))
 	}
 	if err != nil {
 		return u.leaseClient.NoteOrphan(ctx, leases.WithOrphan(err, blob))
@@ -210,8 +239,8 @@ func (u *upload) addPiece(ctx context.Context, piece []byte) error {
 
 // hashPiece adds the next piece to u.sum, and returns the piece's own hash. For the first piece
 // both are the same. For the others it computes them concurrently.
-func (u *upload) hashPiece(piece []byte) hash.Hash {
-	if u.offset() == 0 {
+func (u *Upload) hashPiece(piece []byte) hash.Hash {
+	if u.Offset() == 0 {
 		u.sum.Write(piece) // never fails
 		return hash.Hash(u.sum.Sum(nil))
 	}
@@ -236,13 +265,13 @@ func checkPieceLimit(usedPieces int, missingBytes int64) error {
 		objects.MaxPieces, missingBytes, usedPieces)
 }
 
-// conflictError returns a 409 with the current offset, for a client that appends at another one.
-func (u *upload) conflictError(ctx context.Context) error {
-	current, err := u.find(ctx, u.id())
+// ConflictError returns a 409 with the current offset, for a client that appends at another one.
+func (u *Upload) ConflictError(ctx context.Context) error {
+	current, err := u.FindUpload(ctx, u.id())
 	if err != nil {
 		return err
 	}
-	offset := current.offset()
+	offset := current.Offset()
 
 	conflict := httpd.Errorf(http.StatusConflict, "the upload has %d bytes: continue from there", offset)
 	conflict.Header = http.Header{"Upload-Offset": {strconv.FormatInt(offset, 10)}}
@@ -256,8 +285,8 @@ func (u *upload) conflictError(ctx context.Context) error {
 // pieces remain, and no byte is written more than about 20 times, however short the requests are.
 // The last piece takes everything that fits, so a small object is stored in one piece, as after a
 // PUT.
-func (u *upload) mergeShortPieces(ctx context.Context, piece []byte, next *es.Piece) []byte {
-	isLast := next.Offset+int64(len(piece)) == u.size()
+func (u *Upload) mergeShortPieces(ctx context.Context, piece []byte, next *es.Piece) []byte {
+	isLast := next.Offset+int64(len(piece)) == u.Size()
 
 	previous := u.last
 	for previous.Piece != nil {
@@ -292,7 +321,7 @@ func (u *upload) mergeShortPieces(ctx context.Context, piece []byte, next *es.Pi
 }
 
 // readPiece reads a whole stored piece into buffer.
-func (u *upload) readPiece(ctx context.Context, blob es.Blob, buffer []byte) error {
+func (u *Upload) readPiece(ctx context.Context, blob es.Blob, buffer []byte) error {
 	content, err := u.blobs.Open(ctx, rs.NewBlob(blob.Size, blob.Hash), 0, blob.Size)
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ import (
 )
 
 // hopeless returns a new upload that can store neither pieces nor records.
-func hopeless(t *testing.T, size int64) *upload {
+func hopeless(t *testing.T, size int64) *Upload {
 	log, stats := slog.New(slog.DiscardHandler), metrics.New()
 	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func hopeless(t *testing.T, size int64) *upload {
 	require.NoError(t, err)
 	s.leaseClient = leases.New(nil, monitor.Live, nil, s.esClient)
 	first := es.Record{Object: &es.Metadata{Size: size}}
-	return &upload{Service: s, first: first, last: first, sum: sha256.New()}
+	return &Upload{Service: s, first: first, last: first, sum: sha256.New()}
 }
 
 // TestAppendStreams checks that append stores a piece before it reads the next one, and stops if that fails.
@@ -46,7 +46,7 @@ func TestAppendStreams(t *testing.T) {
 	err := u.append(t.Context(), body, body.Size())
 	require.Positive(t, body.Len(), "append reads the whole body, although its first piece is not stored")
 	require.Error(t, err, "append returns no error, although a piece is not stored")
-	require.Zero(t, u.offset(), "the offset has moved, although a piece is not stored")
+	require.Zero(t, u.Offset(), "the offset has moved, although a piece is not stored")
 }
 
 // TestAppendChecksTheBody has bodies from which nothing can be stored.
