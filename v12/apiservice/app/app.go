@@ -13,7 +13,7 @@ import (
 	"gostore/chapter12/apiservice/native"
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/apiservice/s3"
-	"gostore/chapter12/apiservice/uploads"
+	"gostore/chapter12/apiservice/tus"
 	"gostore/chapter12/blobs"
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
@@ -145,7 +145,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	memory := budget.New(memoryLimit, stats).WithSpool(cfg.spoolSize)
 	log.Info("memory is bounded", "MiB", memoryLimit>>20)
 
-	if err := uploads.CheckSpool(cfg.spoolDir); err != nil {
+	if err := objects.CheckSpool(cfg.spoolDir); err != nil {
 		return err
 	}
 
@@ -218,8 +218,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	blobStore := blobs.New(locator, dataServices, shardClient, repairer, reporter)
 	quotas := quota.NewLedger(esClient, log)
-	objectService := objects.New(blobStore, esClient, leaseClient, quotas, budget.CacheSize(memoryLimit))
-	uploadService := uploads.New(blobStore, esClient, leaseClient, uploads.Config{
+	objectService := objects.New(blobStore, esClient, leaseClient, objects.Config{
 		MaxIdle:  cfg.uploadAge,
 		Now:      clocks.AtLeast,
 		SpoolDir: cfg.spoolDir,
@@ -273,7 +272,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Quotas:      quotas,
 		TimeReached: clocks.AtLeast,
 	}
-	tusService := &uploads.Tus{Objects: uploadService}
+	tusService := &tus.Service{Objects: objectService}
 	routes := httpd.Routes{
 		"objects":  nativeService.Handler(tusService.Creation()),
 		"uploads":  tusService.Handler(),
@@ -293,7 +292,6 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	s3Service := &s3.Service{
 		Objects:  objectService,
-		Uploads:  uploadService,
 		Metadata: esClient,
 		Leases:   leaseClient,
 		Quotas:   quotas,

@@ -37,7 +37,7 @@ func handlerWithoutServers(t *testing.T) *Service {
 	locator := locate.NewLocator(brokerClient, dataServices, nil, stats.Locates(), log)
 	blobStore := blobs.New(locator, dataServices, nil, nil, nil)
 	leaseClient := leases.New(locator, dataServices.Live, nil, esClient)
-	store := objects.New(blobStore, esClient, leaseClient, nil, 0)
+	store := objects.New(blobStore, esClient, leaseClient, objects.Config{})
 	return &Service{Objects: store, Metadata: esClient, Leases: leaseClient}
 }
 

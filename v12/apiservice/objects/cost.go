@@ -1,6 +1,9 @@
 package objects
 
 import (
+	"context"
+	"io"
+
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/es"
 	"gostore/common/budget"
@@ -44,4 +47,60 @@ func smallCost(size int64) budget.Cost {
 	buffer := min(8*size, erasure.MaxSmall) // a buffer from a pool may be eight times too large
 	shards := buffer * 3 / 2
 	return budget.Cost{Bytes: connectionMemory + buffer + shards, Short: true}
+}
+
+// requestMemory is how many bytes a request needs to receive a body. The buffers for whole pieces
+// do not count: their number is fixed, and all requests share them.
+const requestMemory = 384 << 10
+
+// Cost returns what a request needs to store pieces of an object of size bytes.
+func Cost(size int64) budget.Cost {
+	if size <= erasure.MaxSmall {
+		return PutCost(size)
+	}
+	return budget.Cost{Bytes: requestMemory}
+}
+
+// appendWithinBudget is like append, but first waits for the memory and the disk space that the
+// request may need.
+func (u *Upload) appendWithinBudget(ctx context.Context, body io.Reader, length int64) error {
+	releaseMemory, err := budget.Take(ctx, Cost(u.Size()))
+	if err != nil {
+		return err
+	}
+	defer releaseMemory()
+
+	releaseSpool, err := takeSpool(ctx, u.Size())
+	if err != nil {
+		return err
+	}
+	defer releaseSpool()
+
+	return u.append(ctx, body, length)
+}
+
+// takeSpool waits for the disk space for one piece of an object of size bytes. A request takes it
+// before it reads its body, so that it is not refused halfway.
+func takeSpool(ctx context.Context, size int64) (release func(), err error) {
+	if size <= erasure.MaxSmall {
+		return func() {}, nil
+	}
+	return budget.TakeSpool(ctx, min(size, MaxPiece))
+}
+
+// cut is like cutter.cut. But a small object gets a buffer of its own, so that it never waits
+// behind the pieces of large ones.
+func (u *Upload) cut(body io.Reader, store storeFunc) error {
+	if u.Size() <= erasure.MaxSmall {
+		return fillAndStore(make([]byte, u.Size()), body, store)
+	}
+	return u.cutter.cut(body, store)
+}
+
+// buffersFor returns how many buffers of each kind the cutter gets. Together they take an eighth of
+// the memory limit at most, unless that is too little for one.
+func buffersFor(memoryLimit int64) int {
+	const kinds = 2
+	fitting := int(memoryLimit / 8 / kinds / MaxPiece)
+	return max(1, min(fitting, maxBuffers))
 }

@@ -52,7 +52,7 @@ func (h *Service) sendStripes(ctx context.Context, version es.Metadata, from, to
 
 // OpenRange returns a reader for the byte range [from, to) of a version. The caller must close it.
 func (h *Service) OpenRange(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
-	exact := opener{listPieces: h.esClient.Blobs, openBlob: h.Open}
+	exact := opener{listPieces: h.esClient.Blobs, openBlob: h.blobs.Open}
 	return exact.openRange(ctx, version, from, to)
 }
 

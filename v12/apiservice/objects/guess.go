@@ -44,7 +44,7 @@ func (h *Service) openForGet(ctx context.Context, version es.Metadata, from, to 
 	}
 
 	openAtHome := func(ctx context.Context, blob rs.Blob, from, to int64) (io.ReadCloser, error) {
-		return h.OpenAtHome(ctx, blob, h.guesses.tables, from, to)
+		return h.blobs.OpenAtHome(ctx, blob, h.guesses.tables, from, to)
 	}
 	guessing := opener{listPieces: h.guesses.list, openBlob: openAtHome}
 	return guessing.openRange(ctx, version, from, to)

@@ -41,7 +41,7 @@ func (h *Service) PutBytes(ctx context.Context, version es.Metadata, blobHash ha
 		return 0, err
 	}
 
-	leasedUntil, err := h.Blobs.Put(ctx, blobHash, body)
+	leasedUntil, err := h.blobs.Put(ctx, blobHash, body)
 	if err != nil {
 		return 0, h.leaseClient.NoteOrphan(ctx, err)
 	}
@@ -64,7 +64,7 @@ func (h *Service) putRegular(ctx context.Context, version es.Metadata, blobHash 
 	}
 
 	body := hash.NewReader(unverified, blobHash, version.Size)
-	if err := h.PutStream(ctx, blob, body, locations, checkVersion); err != nil {
+	if err := h.blobs.PutStream(ctx, blob, body, locations, checkVersion); err != nil {
 		if body.Err() != nil {
 			return 0, body.Err() // the client's fault, not the data services'
 		}
@@ -84,11 +84,20 @@ func (h *Service) locateShards(ctx context.Context, blob rs.Blob) (placement.Loc
 		esReady <- h.esClient.RecentlyReady(ctx)
 	}()
 
-	locations, locateErr := h.Locate(ctx, blob)
+	locations, locateErr := h.blobs.Locate(ctx, blob)
 
 	// Wait even if locating has failed, so that the goroutine does not outlive the request.
 	if err := <-esReady; err != nil {
 		return placement.Locations{}, err
 	}
 	return locations, locateErr
+}
+
+// PutPiece stores content as a blob, for a version that the caller adds. It takes no lease.
+func (h *Service) PutPiece(ctx context.Context, content []byte) (es.Blob, error) {
+	piece := es.Blob{Hash: hash.Of(content), Size: int64(len(content))}
+	if err := h.blobs.PutAnyway(ctx, piece.Hash, content); err != nil {
+		return es.Blob{}, h.leaseClient.NoteOrphan(ctx, err)
+	}
+	return piece, nil
 }

@@ -35,7 +35,7 @@ func handlerWithoutServers(t *testing.T) *Service {
 	locator := locate.NewLocator(brokerClient, dataServices, nil, stats.Locates(), log)
 	blobStore := blobs.New(locator, dataServices, nil, nil, nil)
 	leaseClient := leases.New(locator, dataServices.Live, nil, esClient)
-	return New(blobStore, esClient, leaseClient, nil, 0)
+	return New(blobStore, esClient, leaseClient, Config{})
 }
 
 // TestLocateWaitsForElasticsearch checks that a PUT waits for its check of Elasticsearch even if
@@ -64,7 +64,7 @@ func TestShortSmallBody(t *testing.T) {
 	esClient, err := es.New(unreachable, metrics.New(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	defer esClient.Close()
-	h := New(nil, esClient, nil, nil, 0)
+	h := New(nil, esClient, nil, Config{})
 
 	version := es.Metadata{Name: "short", Size: 5}
 	_, err = h.Put(t.Context(), version, hash.Of([]byte("hello")), strings.NewReader("hel"), nil)

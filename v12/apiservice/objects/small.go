@@ -43,7 +43,7 @@ func (h *Service) sendSmall(ctx context.Context, blob rs.Blob, from, to int64, s
 	buffer := h.pool.Get(int(blob.Size()))
 	defer h.pool.Put(buffer)
 
-	if err := h.ReadSmall(ctx, blob, buffer); err != nil {
+	if err := h.blobs.ReadSmall(ctx, blob, buffer); err != nil {
 		return errFallback
 	}
 	return send(bytes.NewReader(buffer[from:to]))

@@ -2,7 +2,6 @@ package s3
 
 import (
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/blobs/erasure"
 	"gostore/common/budget"
 )
@@ -46,7 +45,7 @@ func (r *request) takeMemory() (release func(), err error) {
 // cost returns what storeBody needs for b.
 func (b *verifyingBody) cost() budget.Cost {
 	if b.SHA256 == nil && b.Size > erasure.MaxSmall {
-		return uploads.Cost(b.Size)
+		return objects.Cost(b.Size)
 	}
 	return objects.PutCost(b.Size)
 }

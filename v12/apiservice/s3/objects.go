@@ -13,7 +13,6 @@ import (
 
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/apiservice/protocol"
-	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
@@ -177,11 +176,11 @@ func (s *Service) storeWithKnownHash(
 	version.Hash = hash.Hash(body.SHA256).String()
 
 	// An object from a multipart upload is a list of pieces: the blobs of its parts. So
-	// Uploads.Store cuts a part into pieces, unless it is small. Any other body becomes one blob.
+	// Objects.Store cuts a part into pieces, unless it is small. Any other body becomes one blob.
 	isPart := strings.HasPrefix(version.Name, buckets.PartsPrefix)
 	var err error
 	if isPart && version.Size > erasure.MaxSmall {
-		version, err = s.Uploads.Store(ctx, version, body, condition)
+		version, err = s.Objects.Store(ctx, version, body, condition)
 	} else {
 		version.Version, err = s.storeOneBlob(ctx, version, body, condition)
 	}
@@ -201,8 +200,8 @@ func (s *Service) storeOneBlob(
 	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
 ) (int64, error) {
 	if version.Size > erasure.MaxSmall && version.Size <= objects.MaxPiece {
-		added, err := s.Uploads.StoreInBuffer(ctx, version, body, condition)
-		if !errors.Is(err, uploads.ErrNoBuffer) {
+		added, err := s.Objects.StoreInBuffer(ctx, version, body, condition)
+		if !errors.Is(err, objects.ErrNoBuffer) {
 			return added.Version, err
 		}
 	}
@@ -218,7 +217,7 @@ func (s *Service) storeWithUnknownHash(
 	buffer, giveBack := s.Objects.Buffer(version.Size)
 	defer giveBack()
 	if buffer == nil {
-		return s.Uploads.Store(ctx, version, body, condition)
+		return s.Objects.Store(ctx, version, body, condition)
 	}
 
 	// The file in a form is shorter than the buffer, so ReadFull may fail for a complete body. Its

@@ -13,7 +13,6 @@ import (
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/buckets"
-	"gostore/common/hash"
 )
 
 // formatPartSizes returns the sizes of parts with repeat counts, because nearly all are equal:
@@ -99,11 +98,11 @@ func (s *Service) appendChecksumPiece(
 		return nil, err
 	}
 
-	blobHash := hash.Of(sums)
-	if err := s.Objects.PutAnyway(ctx, blobHash, sums); err != nil { // the caller leases all pieces
-		return nil, s.Leases.NoteOrphan(ctx, err)
+	piece, err := s.Objects.PutPiece(ctx, sums) // the caller leases all pieces
+	if err != nil {
+		return nil, err
 	}
-	return append(pieces, es.Blob{Hash: blobHash, Size: int64(len(sums))}), nil
+	return append(pieces, piece), nil
 }
 
 // noteChecksumPiece is for the error of a completion that has failed after appendChecksumPiece. The

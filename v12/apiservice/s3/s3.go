@@ -17,7 +17,6 @@ import (
 	"unicode/utf8"
 
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/apiservice/uploads"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/cluster/clock"
 	"gostore/chapter12/es"
@@ -32,7 +31,6 @@ import (
 // Service answers requests of S3 clients.
 type Service struct {
 	Objects  *objects.Service
-	Uploads  *uploads.Service
 	Metadata *es.Client
 	Leases   *leases.Client
 	Quotas   *quota.Ledger

@@ -1,11 +1,10 @@
-package uploads
+package objects
 
 import (
 	"context"
 	"crypto/rand"
 	"io"
 
-	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
@@ -22,7 +21,7 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 	}
 	defer releaseSpool()
 
-	if version.Size <= objects.MaxPiece {
+	if version.Size <= MaxPiece {
 		return s.storeOnePiece(ctx, version, body, precondition, s.cutter.receive)
 	}
 

@@ -1,4 +1,4 @@
-package uploads
+package objects
 
 import (
 	"context"
@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
@@ -21,6 +20,11 @@ import (
 	"gostore/common/hash"
 	"gostore/common/httpd"
 )
+
+// An upload cuts the object into consecutive pieces. It stores each piece like the body of a PUT, and
+// then creates a numbered document that records it. If two requests append at the same offset, only
+// one can create the document with the next number, and the other fails. API services need no other
+// coordination: any of them can continue an upload.
 
 // Upload is the state of an upload according to its records: numbered documents in Elasticsearch,
 // one for each step. Most steps add a piece, a blob with the next bytes of the object. The struct
@@ -254,15 +258,15 @@ func (u *Upload) hashPiece(piece []byte) hash.Hash {
 
 // checkPieceLimit returns a 413 if an object has too few pieces left for its missing bytes.
 func checkPieceLimit(usedPieces int, missingBytes int64) error {
-	piecesLeft := int64(objects.MaxPieces - usedPieces)
-	if missingBytes <= piecesLeft*objects.MaxPiece {
+	piecesLeft := int64(MaxPieces - usedPieces)
+	if missingBytes <= piecesLeft*MaxPiece {
 		return nil
 	}
 
 	return httpd.Errorf(http.StatusRequestEntityTooLarge,
 		"an object has at most %d pieces of 8 MiB, which is 256 GiB, "+
 			"but %d bytes would be left after %d pieces: short requests make shorter pieces",
-		objects.MaxPieces, missingBytes, usedPieces)
+		MaxPieces, missingBytes, usedPieces)
 }
 
 // ConflictError returns a 409 with the current offset, for a client that appends at another one.

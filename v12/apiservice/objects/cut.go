@@ -1,11 +1,10 @@
-package uploads
+package objects
 
 import (
 	"bufio"
 	"errors"
 	"io"
 
-	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/internal/buffers"
 )
 
@@ -30,14 +29,14 @@ func newCutter(spoolDir string, permits int) *cutter {
 		receiving: make(chan struct{}, permits),
 		loaded:    make(chan struct{}, permits),
 		spoolDir:  spoolDir,
-		memory:    buffers.New(objects.MaxPiece),
+		memory:    buffers.New(MaxPiece),
 	}
 }
 
 // storeFunc stores a piece. It may use the whole capacity of the slice, until it returns.
 type storeFunc func(piece []byte) error
 
-// cut reads a body and calls store for each piece. All but the last have objects.MaxPiece bytes,
+// cut reads a body and calls store for each piece. All but the last have MaxPiece bytes,
 // however slow the client is. If the body breaks off, cut stores what has arrived and returns the
 // error.
 func (c *cutter) cut(body io.Reader, store storeFunc) error {
@@ -97,7 +96,7 @@ func (c *cutter) receiveInBuffer(body io.Reader) (piece []byte, release func(), 
 
 // throughMemory reads a piece into a buffer. The caller holds one of permits, which release frees.
 func (c *cutter) throughMemory(source io.Reader, permits chan struct{}) (piece []byte, release func(), err error) {
-	buffer := c.memory.Get(objects.MaxPiece)
+	buffer := c.memory.Get(MaxPiece)
 	release = func() {
 		c.memory.Put(buffer)
 		<-permits
@@ -126,7 +125,7 @@ func (c *cutter) throughFile(body io.Reader) (piece []byte, release func(), err 
 	}
 	defer file.Close() // its bytes are no longer needed
 
-	size, copyErr := io.Copy(file, io.LimitReader(body, objects.MaxPiece))
+	size, copyErr := io.Copy(file, io.LimitReader(body, MaxPiece))
 
 	c.loaded <- struct{}{}
 	piece, release, loadErr := c.throughMemory(io.NewSectionReader(file, 0, size), c.loaded)

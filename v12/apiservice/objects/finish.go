@@ -1,4 +1,4 @@
-package uploads
+package objects
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-// Package uploads implements resumable uploads. It supports the protocol tus 1.0.0
+// Package tus serves resumable uploads. It supports the protocol tus 1.0.0
 // (https://tus.io/protocols/resumable-upload) with the extensions creation, creation-with-upload,
 // expiration and termination.
 //
@@ -7,12 +7,7 @@
 //	PATCH   /uploads/TOKEN  appends the body at that offset; the last byte adds the version
 //	DELETE  /uploads/TOKEN  ends the upload
 //	OPTIONS                 returns what is supported
-//
-// An upload cuts the object into consecutive pieces. The API service stores each piece like the
-// body of a PUT, and then creates a numbered document that records it. If two requests append at
-// the same offset, only one can create the document with the next number, and the other fails. API
-// services need no other coordination: any of them can continue an upload.
-package uploads
+package tus
 
 import (
 	"context"
@@ -22,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/tenants/accounts"
 	"gostore/common/httpd"
 )
@@ -34,15 +30,15 @@ const (
 	patchTimeout = 20 * time.Second
 )
 
-// Tus answers requests of tus clients. It is safe for concurrent use.
-type Tus struct {
-	Objects *Service
+// Service answers requests of tus clients. It is safe for concurrent use.
+type Service struct {
+	Objects *objects.Service
 
 	runningPatches sync.Map // by upload ID: a channel that is closed when the PATCH ends
 }
 
 // Creation returns the methods of /objects/NAME that start uploads.
-func (s *Tus) Creation() httpd.Methods {
+func (s *Service) Creation() httpd.Methods {
 	return httpd.Methods{
 		http.MethodPost:    withTusVersion(s.create),
 		http.MethodOptions: options,
@@ -50,7 +46,7 @@ func (s *Tus) Creation() httpd.Methods {
 }
 
 // Handler serves /uploads/TOKEN.
-func (s *Tus) Handler() http.Handler {
+func (s *Service) Handler() http.Handler {
 	return withMethodOverride(httpd.Methods{
 		http.MethodHead:    withTusVersion(s.head),
 		http.MethodPatch:   withTusVersion(s.patch),
@@ -60,7 +56,7 @@ func (s *Tus) Handler() http.Handler {
 }
 
 // create starts an upload. If the request has a body, create appends it.
-func (s *Tus) create(w http.ResponseWriter, r *http.Request) error {
+func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 	first, err := parseCreation(r)
 	if err != nil {
 		return err
@@ -104,7 +100,7 @@ func (s *Tus) create(w http.ResponseWriter, r *http.Request) error {
 
 // setHeaders tells the client how far the upload is, when it expires, and which version it has
 // added.
-func setHeaders(w http.ResponseWriter, upload *Upload) {
+func setHeaders(w http.ResponseWriter, upload *objects.Upload) {
 	w.Header().Set("Upload-Offset", strconv.FormatInt(upload.Offset(), 10))
 	w.Header().Set("Upload-Expires", upload.Expires().UTC().Format(http.TimeFormat))
 
@@ -115,7 +111,7 @@ func setHeaders(w http.ResponseWriter, upload *Upload) {
 
 // head tells the client the offset to resume from. If all bytes have arrived but the version is
 // missing, head adds it.
-func (s *Tus) head(w http.ResponseWriter, r *http.Request) error {
+func (s *Service) head(w http.ResponseWriter, r *http.Request) error {
 	id, err := requestedID(r)
 	if err != nil {
 		return err
@@ -146,7 +142,7 @@ func (s *Tus) head(w http.ResponseWriter, r *http.Request) error {
 
 // awaitPatch waits up to patchTimeout for a PATCH of the upload, if this API service is running
 // one.
-func (s *Tus) awaitPatch(ctx context.Context, id string) {
+func (s *Service) awaitPatch(ctx context.Context, id string) {
 	ended, isRunning := s.runningPatches.Load(id)
 	if !isRunning {
 		return
@@ -160,7 +156,7 @@ func (s *Tus) awaitPatch(ctx context.Context, id string) {
 }
 
 // patch appends the body to an upload, if the client has sent the right offset.
-func (s *Tus) patch(w http.ResponseWriter, r *http.Request) error {
+func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
 	if r.Header.Get("Content-Type") != contentType {
 		return httpd.Errorf(http.StatusUnsupportedMediaType, "send Content-Type: %s", contentType)
 	}
@@ -198,7 +194,7 @@ func (s *Tus) patch(w http.ResponseWriter, r *http.Request) error {
 }
 
 // delete ends an upload.
-func (s *Tus) delete(w http.ResponseWriter, r *http.Request) error {
+func (s *Service) delete(w http.ResponseWriter, r *http.Request) error {
 	id, err := requestedID(r)
 	if err != nil {
 		return err

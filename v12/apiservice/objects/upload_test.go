@@ -1,4 +1,4 @@
-package uploads
+package objects
 
 import (
 	"bytes"
@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/blobs"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/blobs/locate"
@@ -41,7 +40,7 @@ func hopeless(t *testing.T, size int64) *Upload {
 
 // TestAppendStreams checks that append stores a piece before it reads the next one, and stops if that fails.
 func TestAppendStreams(t *testing.T) {
-	body := bytes.NewReader(make([]byte, 2*objects.MaxPiece))
+	body := bytes.NewReader(make([]byte, 2*MaxPiece))
 	u := hopeless(t, body.Size())
 	err := u.append(t.Context(), body, body.Size())
 	require.Positive(t, body.Len(), "append reads the whole body, although its first piece is not stored")

@@ -1,4 +1,4 @@
-package uploads
+package objects
 
 import (
 	"bytes"
@@ -20,7 +20,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/apiservice/objects"
 	"gostore/common/httpd"
 )
 
@@ -52,7 +51,7 @@ func inMemoryAndFile(t *testing.T, test func(t *testing.T, c *cutter)) {
 // TestFullPieces has more slow clients than buffers. Their pieces must be full, and a fast client
 // must not wait for them.
 func TestFullPieces(t *testing.T) {
-	content := make([]byte, objects.MaxPiece+1)
+	content := make([]byte, MaxPiece+1)
 	_, _ = rand.Read(content) // never fails
 
 	synctest.Test(t, func(t *testing.T) {
@@ -60,11 +59,11 @@ func TestFullPieces(t *testing.T) {
 		send := func(body io.Reader) {
 			var sizes []int
 			assert.NoError(t, c.cut(body, func(piece []byte) error {
-				assert.True(t, bytes.HasPrefix(content[len(sizes)*objects.MaxPiece:], piece))
+				assert.True(t, bytes.HasPrefix(content[len(sizes)*MaxPiece:], piece))
 				sizes = append(sizes, len(piece))
 				return nil
 			}))
-			assert.Equal(t, []int{objects.MaxPiece, 1}, sizes)
+			assert.Equal(t, []int{MaxPiece, 1}, sizes)
 		}
 
 		var requests sync.WaitGroup
@@ -131,7 +130,7 @@ func TestFailedPiece(t *testing.T) {
 	inMemoryAndFile(t, func(t *testing.T, c *cutter) {
 		permits := len(c.receiving)
 		failed := errors.New("failed")
-		body := bytes.NewReader(make([]byte, objects.MaxPiece+1))
+		body := bytes.NewReader(make([]byte, MaxPiece+1))
 
 		require.ErrorIs(t, c.cut(body, func([]byte) error { return failed }), failed)
 		require.Equal(t, 1, body.Len())
