@@ -286,7 +286,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	nativeAPI := reporter.Watch(indexGate.Handler(routes), isGuarded)
 	nativeAPI = directory.Guard(nativeAPI, clocks.OwnOffset)
 	nativeAPI = memory.Handler(nativeAPI)
-	if len(cfg.origins) > 0 { // otherwise a preflight gets the 204 of tus, as in 1.0
+	if len(cfg.origins) > 0 { // otherwise a preflight gets the 204 of tus
 		nativeAPI = httpd.CORS(cfg.origins, nativeAPI)
 	}
 

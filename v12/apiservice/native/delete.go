@@ -13,7 +13,7 @@ import (
 // delete adds a version that marks the object as deleted. Earlier versions can still be read by
 // their number.
 // If the request names a version, delete removes that version instead.
-func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
+func (s *Service) delete(w http.ResponseWriter, r *http.Request) error {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
 		return err
@@ -23,7 +23,7 @@ func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if number > 0 {
-		return h.deleteVersion(w, r, name, number)
+		return s.deleteVersion(w, r, name, number)
 	}
 
 	canDelete := func(newest es.Metadata) error {
@@ -37,7 +37,7 @@ func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	marker := es.Metadata{Name: name} // a version without a hash
-	if _, err := h.Leases.Add(r.Context(), marker, canDelete); err != nil {
+	if _, err := s.Leases.Add(r.Context(), marker, canDelete); err != nil {
 		return err
 	}
 
@@ -47,8 +47,8 @@ func (h *Service) delete(w http.ResponseWriter, r *http.Request) error {
 
 // deleteVersion removes a version permanently, if that version meets the request's condition. It
 // needs no data service, so it also works for a lost object.
-func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name string, number int64) error {
-	version, err := h.Metadata.VersionForSwap(r.Context(), name, number)
+func (s *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name string, number int64) error {
+	version, err := s.Metadata.VersionForSwap(r.Context(), name, number)
 	if err != nil {
 		return err
 	}
@@ -58,8 +58,8 @@ func (h *Service) deleteVersion(w http.ResponseWriter, r *http.Request, name str
 
 	// Remove also removes the older versions that S3 clients see as overwritten by this version.
 	// Otherwise they would reappear.
-	bucketStore := &buckets.Store{Metadata: h.Metadata}
-	actor := lock.Actor{Now: h.TimeReached()} // only S3 can bypass a lock
+	bucketStore := &buckets.Store{Metadata: s.Metadata}
+	actor := lock.Actor{Now: s.TimeReached()} // only S3 can bypass a lock
 	if err := bucketStore.Remove(r.Context(), version, actor); err != nil {
 		return err
 	}

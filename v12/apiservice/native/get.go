@@ -11,8 +11,8 @@ import (
 )
 
 // get handles GET and HEAD. HEAD reads only the metadata.
-func (h *Service) get(w http.ResponseWriter, r *http.Request) error {
-	version, err := h.findVersion(r)
+func (s *Service) get(w http.ResponseWriter, r *http.Request) error {
+	version, err := s.findVersion(r)
 	if err != nil {
 		return err
 	}
@@ -22,12 +22,12 @@ func (h *Service) get(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	setHeaders(w, version, blobHash)
-	return protocol.Serve(w, r, h.Objects, version)
+	return protocol.Serve(w, r, s.Objects, version)
 }
 
 // findVersion returns the version that a request asks for, by default the newest. If that version
 // marks the object as deleted, the error is es.ErrNotFound.
-func (h *Service) findVersion(r *http.Request) (es.Metadata, error) {
+func (s *Service) findVersion(r *http.Request) (es.Metadata, error) {
 	name, err := names.FromPath(r.URL.EscapedPath())
 	if err != nil {
 		return es.Metadata{}, err
@@ -39,9 +39,9 @@ func (h *Service) findVersion(r *http.Request) (es.Metadata, error) {
 
 	var version es.Metadata
 	if number > 0 {
-		version, err = h.Metadata.Version(r.Context(), name, number)
+		version, err = s.Metadata.Version(r.Context(), name, number)
 	} else {
-		version, _, err = h.Metadata.Newest(r.Context(), name) // _ is the highest version number in use
+		version, _, err = s.Metadata.Newest(r.Context(), name) // _ is the highest version number in use
 	}
 	if err != nil {
 		return es.Metadata{}, err

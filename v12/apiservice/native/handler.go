@@ -33,11 +33,11 @@ type Service struct {
 
 // Handler serves /objects/NAME.
 // uploadMethods are the methods that start resumable uploads.
-func (h *Service) Handler(uploadMethods httpd.Methods) http.Handler {
+func (s *Service) Handler(uploadMethods httpd.Methods) http.Handler {
 	methods := httpd.Methods{
-		http.MethodPut:    h.put,
-		http.MethodGet:    h.get,
-		http.MethodDelete: h.delete,
+		http.MethodPut:    s.put,
+		http.MethodGet:    s.get,
+		http.MethodDelete: s.delete,
 	}
 	maps.Copy(methods, uploadMethods)
 	return methods

@@ -11,7 +11,6 @@ import (
 
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/blobs"
-	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/blobs/locate"
 	"gostore/chapter12/cluster/heartbeat"
@@ -56,7 +55,7 @@ func TestPutStopsAtAnError(t *testing.T) {
 
 	// Now the request is valid, but the servers are down.
 	r.Header.Set("Digest", "SHA-256="+hash.Of([]byte("body")).String())
-	r.ContentLength = erasure.MaxSmall + 1 // a small body is read first
+	r.ContentLength = objects.MaxSmall + 1 // a small body is read first
 	err = h.put(w, r)
 	require.ErrorIs(t, err, es.ErrUnreachable, "put returns %v instead of the error of Elasticsearch", err)
 	require.Empty(t, w.Header().Get("X-Object-Version"), "a PUT that has failed gets a version number")

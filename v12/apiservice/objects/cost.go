@@ -19,6 +19,10 @@ const (
 
 	// copyMemory is for the buffers through which a PUT streams its body and its six shards.
 	copyMemory = 768 << 10
+
+	// requestMemory is for receiving a body in pieces. The buffers for whole pieces do not count:
+	// their number is fixed, and all requests share them.
+	requestMemory = 384 << 10
 )
 
 // getCost returns what a GET needs to send length bytes of a version.
@@ -27,44 +31,41 @@ func getCost(version es.Metadata, length int64) budget.Cost {
 		return smallCost(version.Size)
 	}
 
-	cost := budget.Cost{Bytes: connectionMemory + stripeMemory, Short: length <= erasure.MaxSmall}
+	cost := budget.Cost{Bytes: connectionMemory + stripeMemory, Short: length <= MaxSmall}
 	if version.Pieces == 0 { // it is one blob
 		cost.Bytes += erasure.TableMemory(version.Size)
 	}
 	return cost
 }
 
-// PutCost returns what a PUT needs to store size bytes as one blob.
-func PutCost(size int64) budget.Cost {
-	if size <= erasure.MaxSmall {
+// PutCost returns what Put needs to store the body of a version.
+func PutCost(version es.Metadata) budget.Cost {
+	mayBeStreamed := version.Hash != "" && version.Size > MaxSmall
+	if mayBeStreamed {
+		return budget.Cost{Bytes: connectionMemory + stripeMemory + copyMemory}
+	}
+	return piecesCost(version.Size)
+}
+
+// piecesCost returns what a request needs to store pieces of an object of size bytes.
+func piecesCost(size int64) budget.Cost {
+	if size <= MaxSmall {
 		return smallCost(size)
 	}
-	return budget.Cost{Bytes: connectionMemory + stripeMemory + copyMemory}
+	return budget.Cost{Bytes: requestMemory}
 }
 
 // smallCost returns what a small object needs, which is in memory together with its shards.
 func smallCost(size int64) budget.Cost {
-	buffer := min(8*size, erasure.MaxSmall) // a buffer from a pool may be eight times too large
+	buffer := min(8*size, MaxSmall) // a buffer from a pool may be eight times too large
 	shards := buffer * 3 / 2
 	return budget.Cost{Bytes: connectionMemory + buffer + shards, Short: true}
-}
-
-// requestMemory is how many bytes a request needs to receive a body. The buffers for whole pieces
-// do not count: their number is fixed, and all requests share them.
-const requestMemory = 384 << 10
-
-// Cost returns what a request needs to store pieces of an object of size bytes.
-func Cost(size int64) budget.Cost {
-	if size <= erasure.MaxSmall {
-		return PutCost(size)
-	}
-	return budget.Cost{Bytes: requestMemory}
 }
 
 // appendWithinBudget is like append, but first waits for the memory and the disk space that the
 // request may need.
 func (u *Upload) appendWithinBudget(ctx context.Context, body io.Reader, length int64) error {
-	releaseMemory, err := budget.Take(ctx, Cost(u.Size()))
+	releaseMemory, err := budget.Take(ctx, piecesCost(u.Size()))
 	if err != nil {
 		return err
 	}
@@ -82,7 +83,7 @@ func (u *Upload) appendWithinBudget(ctx context.Context, body io.Reader, length 
 // takeSpool waits for the disk space for one piece of an object of size bytes. A request takes it
 // before it reads its body, so that it is not refused halfway.
 func takeSpool(ctx context.Context, size int64) (release func(), err error) {
-	if size <= erasure.MaxSmall {
+	if size <= MaxSmall {
 		return func() {}, nil
 	}
 	return budget.TakeSpool(ctx, min(size, MaxPiece))
@@ -91,7 +92,7 @@ func takeSpool(ctx context.Context, size int64) (release func(), err error) {
 // cut is like cutter.cut. But a small object gets a buffer of its own, so that it never waits
 // behind the pieces of large ones.
 func (u *Upload) cut(body io.Reader, store storeFunc) error {
-	if u.Size() <= erasure.MaxSmall {
+	if u.Size() <= MaxSmall {
 		return fillAndStore(make([]byte, u.Size()), body, store)
 	}
 	return u.cutter.cut(body, store)

@@ -75,22 +75,22 @@ type receiveFunc func(body io.Reader) (piece []byte, release func(), err error)
 // receive is a receiveFunc that uses a file only if no buffer is free.
 func (c *cutter) receive(body io.Reader) (piece []byte, release func(), err error) {
 	piece, release, err = c.receiveInBuffer(body)
-	if errors.Is(err, ErrNoBuffer) {
+	if errors.Is(err, errNoBuffer) {
 		return c.throughFile(body)
 	}
 	return piece, release, err
 }
 
-// ErrNoBuffer means that no buffer for a piece is free. Nothing of the body was read.
-var ErrNoBuffer = errors.New("no buffer is free")
+// errNoBuffer means that no buffer for a piece is free. Nothing of the body was read.
+var errNoBuffer = errors.New("no buffer is free")
 
-// receiveInBuffer is a receiveFunc that returns ErrNoBuffer instead of using a file.
+// receiveInBuffer is a receiveFunc that returns errNoBuffer instead of using a file.
 func (c *cutter) receiveInBuffer(body io.Reader) (piece []byte, release func(), err error) {
 	select {
 	case c.receiving <- struct{}{}:
 		return c.throughMemory(body, c.receiving)
 	default:
-		return nil, func() {}, ErrNoBuffer
+		return nil, func() {}, errNoBuffer
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // Get calls send with the byte range [from, to) of a version, for a client. A small object normally
 // comes as a *bytes.Reader. Get first waits for the memory that it needs.
-func (h *Service) Get(ctx context.Context, version es.Metadata, from, to int64, send func(io.Reader) error) error {
+func (s *Service) Get(ctx context.Context, version es.Metadata, from, to int64, send func(io.Reader) error) error {
 	blobHash, err := version.BlobHash()
 	if err != nil {
 		return err
@@ -25,23 +25,23 @@ func (h *Service) Get(ctx context.Context, version es.Metadata, from, to int64, 
 	defer release()
 
 	if isSmall(version) {
-		err := h.sendSmall(ctx, rs.NewBlob(version.Size, blobHash), from, to, send)
+		err := s.sendSmall(ctx, rs.NewBlob(version.Size, blobHash), from, to, send)
 		if !errors.Is(err, errFallback) {
 			return err
 		}
 	}
 
-	err = h.sendStripes(ctx, version, from, to, send)
+	err = s.sendStripes(ctx, version, from, to, send)
 	if err != nil && ctx.Err() == nil {
-		h.guesses.forgetList(version)
+		s.guesses.forgetList(version)
 	}
 	return err
 }
 
 // sendStripes is Get with a reader that decodes one stripe at a time.
-func (h *Service) sendStripes(ctx context.Context, version es.Metadata, from, to int64,
+func (s *Service) sendStripes(ctx context.Context, version es.Metadata, from, to int64,
 	send func(io.Reader) error) error {
-	content, err := h.openForGet(ctx, version, from, to)
+	content, err := s.openForGet(ctx, version, from, to)
 	if err != nil {
 		return err
 	}
@@ -51,8 +51,8 @@ func (h *Service) sendStripes(ctx context.Context, version es.Metadata, from, to
 }
 
 // OpenRange returns a reader for the byte range [from, to) of a version. The caller must close it.
-func (h *Service) OpenRange(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
-	exact := opener{listPieces: h.esClient.Blobs, openBlob: h.blobs.Open}
+func (s *Service) OpenRange(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
+	exact := opener{listPieces: s.esClient.Blobs, openBlob: s.blobs.Open}
 	return exact.openRange(ctx, version, from, to)
 }
 

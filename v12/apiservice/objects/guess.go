@@ -38,15 +38,15 @@ func newGuesses(limit int64, fetchList func(context.Context, es.Metadata) ([]es.
 }
 
 // openForGet is like OpenRange, but uses the guesses.
-func (h *Service) openForGet(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
+func (s *Service) openForGet(ctx context.Context, version es.Metadata, from, to int64) (io.ReadCloser, error) {
 	if isSmall(version) { // sendSmall has already tried the homes
-		return h.OpenRange(ctx, version, from, to)
+		return s.OpenRange(ctx, version, from, to)
 	}
 
 	openAtHome := func(ctx context.Context, blob rs.Blob, from, to int64) (io.ReadCloser, error) {
-		return h.blobs.OpenAtHome(ctx, blob, h.guesses.tables, from, to)
+		return s.blobs.OpenAtHome(ctx, blob, s.guesses.tables, from, to)
 	}
-	guessing := opener{listPieces: h.guesses.list, openBlob: openAtHome}
+	guessing := opener{listPieces: s.guesses.list, openBlob: openAtHome}
 	return guessing.openRange(ctx, version, from, to)
 }
 

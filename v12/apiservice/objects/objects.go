@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"gostore/chapter12/blobs"
-	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/chapter12/internal/buffers"
@@ -52,7 +51,7 @@ func New(blobStore *blobs.Blobs, esClient *es.Client, leaseClient *leases.Client
 		leaseClient: leaseClient,
 		quotas:      cfg.Quotas,
 
-		pool:    buffers.New(erasure.MaxSmall),
+		pool:    buffers.New(MaxSmall),
 		cutter:  newCutter(cfg.SpoolDir, buffersFor(cfg.MemoryLimit)),
 		guesses: newGuesses(budget.CacheSize(cfg.MemoryLimit), esClient.Blobs),
 

@@ -12,9 +12,9 @@ import (
 	"gostore/common/hash"
 )
 
-// storeOnePiece is Store for a body that fits into one piece. It needs no records: as in the PUT of
+// putOnePiece is Put for a body that fits into one piece. It needs no records: as in the PUT of
 // a small object, the lease protects the blob until the version names it.
-func (s *Service) storeOnePiece(ctx context.Context, version es.Metadata, body io.Reader,
+func (s *Service) putOnePiece(ctx context.Context, version es.Metadata, body io.Reader,
 	precondition leases.Condition, receive receiveFunc) (es.Metadata, error) {
 	// Refuse before the client sends the body, and so that an outage leaves no orphans.
 	if err := s.blobs.CheckSpace(ctx, version.Size); err != nil {
@@ -31,21 +31,7 @@ func (s *Service) storeOnePiece(ctx context.Context, version es.Metadata, body i
 	if err != nil {
 		return es.Metadata{}, err
 	}
-	version.Hash = blob.Hash.String()
-	version.Size = blob.Size
-
-	version.Version, err = s.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
-	if err != nil {
-		return es.Metadata{}, err
-	}
-	return version, nil
-}
-
-// StoreInBuffer is like Store for a body of at most one piece, but does not use the spool. It
-// returns ErrNoBuffer instead.
-func (s *Service) StoreInBuffer(ctx context.Context, version es.Metadata, body io.Reader,
-	precondition leases.Condition) (es.Metadata, error) {
-	return s.storeOnePiece(ctx, version, body, precondition, s.cutter.receiveInBuffer)
+	return s.addOneBlob(ctx, version, blob, leasedUntil, precondition)
 }
 
 // receiveBlob stores a body of one piece as a blob. It stores nothing if the body breaks off, or
@@ -62,16 +48,34 @@ func (s *Service) receiveBlob(ctx context.Context, body io.Reader, version es.Me
 	if err := checkAnnounced(sum, version.Hash); err != nil {
 		return es.Blob{}, time.Time{}, err
 	}
-	if err := s.leaseClient.CheckVersion(ctx, version); err != nil { // the body may have taken long
-		return es.Blob{}, time.Time{}, err
-	}
 
 	blob := es.Blob{Hash: hash.Hash(sum.Sum(nil)), Size: int64(len(piece))}
-	leasedUntil, err := s.blobs.Put(ctx, blob.Hash, piece)
-	if err != nil {
-		return es.Blob{}, time.Time{}, s.leaseClient.NoteOrphan(ctx, err)
+	leasedUntil, err := s.putBlob(ctx, version, blob.Hash, piece)
+	return blob, leasedUntil, err
+}
+
+// putBlob stores the verified content of a version, unless the version is known to fail by now.
+func (s *Service) putBlob(ctx context.Context, version es.Metadata, blobHash hash.Hash, content []byte) (
+	leasedUntil time.Time, err error) {
+	if err := s.leaseClient.CheckVersion(ctx, version); err != nil {
+		return time.Time{}, err
 	}
-	return blob, leasedUntil, nil
+
+	leasedUntil, err = s.blobs.Put(ctx, blobHash, content)
+	if err != nil {
+		return time.Time{}, s.leaseClient.NoteOrphan(ctx, err)
+	}
+	return leasedUntil, nil
+}
+
+// addOneBlob adds a version whose content putBlob has stored.
+func (s *Service) addOneBlob(ctx context.Context, version es.Metadata, blob es.Blob, leasedUntil time.Time,
+	precondition leases.Condition) (_ es.Metadata, err error) {
+	version.Hash = blob.Hash.String()
+	version.Size = blob.Size
+
+	version.Version, err = s.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
+	return version, err
 }
 
 // checkAnnounced returns an error if the client has announced a hash, and sum has another.

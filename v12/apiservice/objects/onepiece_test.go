@@ -13,7 +13,7 @@ import (
 // TestOnePieceWithWrongHash checks that a body is refused before it is stored, if the client has
 // announced another SHA-256. Otherwise a body that was damaged on the way would become an object.
 func TestOnePieceWithWrongHash(t *testing.T) {
-	s := hopeless(t, 0).Service
+	s := serviceWithoutServers(t)
 	announced := es.Metadata{Hash: hash.Of([]byte("sent")).String()}
 
 	_, _, err := s.receiveBlob(t.Context(), strings.NewReader("bent"), announced, s.cutter.receive)

@@ -13,6 +13,9 @@ import (
 )
 
 const (
+	// MaxSmall is the maximum size in bytes of a small object, which a request holds in memory.
+	MaxSmall = erasure.MaxSmall
+
 	// MaxPiece is the maximum size in bytes of a piece: one of the blobs that an upload is cut
 	// into.
 	MaxPiece = erasure.MaxWhole

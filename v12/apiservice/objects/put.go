@@ -2,89 +2,97 @@ package objects
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"io"
+	"strings"
 
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
+	"gostore/chapter12/tenants/buckets"
 	"gostore/common/hash"
 )
 
-// Put stores a body whose hash and size are known, adds the version, and returns its number. The
-// caller may add to version.Headers until the last byte of the body has been read.
-func (h *Service) Put(ctx context.Context, version es.Metadata, blobHash hash.Hash, body io.Reader,
-	precondition leases.Condition) (int64, error) {
-	// A hash is checked while the body is read, but an empty body is never read.
-	if version.Size == 0 && blobHash != hash.Of(nil) {
-		return 0, fmt.Errorf("%w: no body of 0 bytes has %s", hash.ErrMismatch, blobHash)
+// Put stores a body, adds the version if the precondition allows it, and returns the version with its
+// number. The caller must have taken PutCost from the budget, and may add to version.Headers until the
+// body has ended.
+//
+// If version has a hash, the body must have that hash and version.Size bytes. Otherwise Put computes
+// the hash, and the body may be shorter. An empty body may be left unread.
+func (s *Service) Put(ctx context.Context, version es.Metadata, body io.Reader,
+	precondition leases.Condition) (es.Metadata, error) {
+	if version.Size <= MaxSmall {
+		return s.putSmall(ctx, version, body, precondition)
 	}
 
-	buffer, release := h.Buffer(version.Size)
-	defer release()
-	if buffer == nil { // the object is large
-		return h.putRegular(ctx, version, blobHash, body, precondition)
+	// A blob is streamed only if its hash is known, because the hash chooses the data services. An
+	// object from a multipart upload is a list of pieces, so its parts must consist of pieces too.
+	isPart := strings.HasPrefix(version.Name, buckets.PartsPrefix)
+	if version.Hash == "" || isPart {
+		return s.putPieces(ctx, version, body, precondition)
 	}
 
-	if err := h.readSmallBody(ctx, body, blobHash, buffer); err != nil {
-		return 0, err
+	// The buffer for a piece saves requests. But this body can be streamed, so it never waits for one.
+	if version.Size <= MaxPiece {
+		added, err := s.putOnePiece(ctx, version, body, precondition, s.cutter.receiveInBuffer)
+		if !errors.Is(err, errNoBuffer) {
+			return added, err
+		}
 	}
-	return h.PutBytes(ctx, version, blobHash, buffer, precondition)
+	return s.putRegular(ctx, version, body, precondition)
 }
 
-// PutBytes stores a body that is in memory, adds the version, and returns its number. The caller
-// must have checked that blobHash is the hash of body.
-func (h *Service) PutBytes(ctx context.Context, version es.Metadata, blobHash hash.Hash, body []byte,
-	precondition leases.Condition) (int64, error) {
-	if err := h.leaseClient.CheckVersion(ctx, version); err != nil {
-		return 0, err
+// PutUnbuffered is like Put for a version that has a hash, but streams every body that is not small.
+func (s *Service) PutUnbuffered(ctx context.Context, version es.Metadata, body io.Reader,
+	precondition leases.Condition) (es.Metadata, error) {
+	if version.Size <= MaxSmall {
+		return s.putSmall(ctx, version, body, precondition)
 	}
+	return s.putRegular(ctx, version, body, precondition)
+}
 
-	leasedUntil, err := h.blobs.Put(ctx, blobHash, body)
+// putRegular is Put for a body of any size whose hash is known. It streams the body as one blob.
+func (s *Service) putRegular(ctx context.Context, version es.Metadata, unverified io.Reader,
+	precondition leases.Condition) (es.Metadata, error) {
+	blobHash, err := hash.Parse(version.Hash)
 	if err != nil {
-		return 0, h.leaseClient.NoteOrphan(ctx, err)
+		return es.Metadata{}, err
 	}
-	return h.leaseClient.AddLeased(ctx, version, leasedUntil, precondition)
-}
-
-// putRegular streams a body of any size to the data services, adds the version, and returns its
-// number.
-func (h *Service) putRegular(ctx context.Context, version es.Metadata, blobHash hash.Hash, unverified io.Reader,
-	precondition leases.Condition) (int64, error) {
 	blob := rs.NewBlob(version.Size, blobHash)
-	locations, err := h.locateShards(ctx, blob)
+	locations, err := s.locateShards(ctx, blob)
 	if err != nil {
-		return 0, err
+		return es.Metadata{}, err
 	}
 
-	checkVersion := func() error { return h.leaseClient.CheckVersion(ctx, version) }
+	checkVersion := func() error { return s.leaseClient.CheckVersion(ctx, version) }
 	if err := checkVersion(); err != nil {
-		return 0, err
+		return es.Metadata{}, err
 	}
 
 	body := hash.NewReader(unverified, blobHash, version.Size)
-	if err := h.blobs.PutStream(ctx, blob, body, locations, checkVersion); err != nil {
+	if err := s.blobs.PutStream(ctx, blob, body, locations, checkVersion); err != nil {
 		if body.Err() != nil {
-			return 0, body.Err() // the client's fault, not the data services'
+			return es.Metadata{}, body.Err() // the client's fault, not the data services'
 		}
-		return 0, h.leaseClient.NoteOrphan(ctx, err)
+		return es.Metadata{}, s.leaseClient.NoteOrphan(ctx, err)
 	}
 
-	return h.leaseClient.AddVersion(ctx, version, precondition)
+	version.Version, err = s.leaseClient.AddVersion(ctx, version, precondition)
+	return version, err
 }
 
 // locateShards returns the data services that already hold shards of the blob.
 //
 // Meanwhile it checks that Elasticsearch responds, so that the client does not send a body that
 // cannot get a version. If both fail, it returns the error of Elasticsearch.
-func (h *Service) locateShards(ctx context.Context, blob rs.Blob) (placement.Locations, error) {
+func (s *Service) locateShards(ctx context.Context, blob rs.Blob) (placement.Locations, error) {
 	esReady := make(chan error, 1)
 	go func() {
-		esReady <- h.esClient.RecentlyReady(ctx)
+		esReady <- s.esClient.RecentlyReady(ctx)
 	}()
 
-	locations, locateErr := h.blobs.Locate(ctx, blob)
+	locations, locateErr := s.blobs.Locate(ctx, blob)
 
 	// Wait even if locating has failed, so that the goroutine does not outlive the request.
 	if err := <-esReady; err != nil {
@@ -94,10 +102,10 @@ func (h *Service) locateShards(ctx context.Context, blob rs.Blob) (placement.Loc
 }
 
 // PutPiece stores content as a blob, for a version that the caller adds. It takes no lease.
-func (h *Service) PutPiece(ctx context.Context, content []byte) (es.Blob, error) {
+func (s *Service) PutPiece(ctx context.Context, content []byte) (es.Blob, error) {
 	piece := es.Blob{Hash: hash.Of(content), Size: int64(len(content))}
-	if err := h.blobs.PutAnyway(ctx, piece.Hash, content); err != nil {
-		return es.Blob{}, h.leaseClient.NoteOrphan(ctx, err)
+	if err := s.blobs.PutAnyway(ctx, piece.Hash, content); err != nil {
+		return es.Blob{}, s.leaseClient.NoteOrphan(ctx, err)
 	}
 	return piece, nil
 }

@@ -21,8 +21,8 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// handlerWithoutServers returns a handler that can reach neither Elasticsearch nor the broker.
-func handlerWithoutServers(t *testing.T) *Service {
+// serviceWithoutServers returns a Service that can reach neither Elasticsearch nor the broker.
+func serviceWithoutServers(t *testing.T) *Service {
 	log := slog.New(slog.DiscardHandler)
 	stats := metrics.New()
 
@@ -35,13 +35,13 @@ func handlerWithoutServers(t *testing.T) *Service {
 	locator := locate.NewLocator(brokerClient, dataServices, nil, stats.Locates(), log)
 	blobStore := blobs.New(locator, dataServices, nil, nil, nil)
 	leaseClient := leases.New(locator, dataServices.Live, nil, esClient)
-	return New(blobStore, esClient, leaseClient, Config{})
+	return New(blobStore, esClient, leaseClient, Config{SpoolDir: t.TempDir()})
 }
 
 // TestLocateWaitsForElasticsearch checks that a PUT waits for its check of Elasticsearch even if
 // locating has failed, and that the error of Elasticsearch wins.
 func TestLocateWaitsForElasticsearch(t *testing.T) {
-	h := handlerWithoutServers(t)
+	h := serviceWithoutServers(t)
 
 	_, err := h.locateShards(t.Context(), rs.NewBlob(0, hash.Of(nil)))
 
@@ -51,22 +51,19 @@ func TestLocateWaitsForElasticsearch(t *testing.T) {
 // TestEmptyBodyWithOtherHash announces somebody else's hash for an empty body. If Put gets as far
 // as the data services, it replaces the shards of the other object.
 func TestEmptyBodyWithOtherHash(t *testing.T) {
-	var h Service
+	h := New(nil, nil, nil, Config{})
 
-	_, err := h.Put(t.Context(), es.Metadata{Name: "empty"}, hash.Of([]byte("victim")), http.NoBody, nil)
+	version := es.Metadata{Name: "empty", Hash: hash.Of([]byte("victim")).String()}
+	_, err := h.Put(t.Context(), version, http.NoBody, nil)
 	require.ErrorIs(t, err, hash.ErrMismatch)
 }
 
 // TestShortSmallBody checks that Put refuses a small body that ends early. The rest of its buffer
 // holds the bytes of an earlier object, and nothing checks the hash again.
 func TestShortSmallBody(t *testing.T) {
-	unreachable := es.Config{URL: "http://127.0.0.1:1", Index: "metadata"} // Put must not get that far
-	esClient, err := es.New(unreachable, metrics.New(), slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	defer esClient.Close()
-	h := New(nil, esClient, nil, Config{})
+	h := serviceWithoutServers(t)
 
-	version := es.Metadata{Name: "short", Size: 5}
-	_, err = h.Put(t.Context(), version, hash.Of([]byte("hello")), strings.NewReader("hel"), nil)
+	version := es.Metadata{Name: "short", Size: 5, Hash: hash.Of([]byte("hello")).String()}
+	_, err := h.Put(t.Context(), version, strings.NewReader("hel"), nil)
 	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
 }

@@ -20,8 +20,8 @@ func (s *Service) CheckQuota(ctx context.Context, version es.Metadata) error {
 	return nil
 }
 
-// Append is like appendWithinBudget, but the body must fit into the bucket's quota. A body of unknown
-// length needs room for all missing bytes.
+// Append stores a body as the next bytes of the object, and adds the version after the last one. The
+// body must fit into the bucket's quota. If length is −1, it needs room for all missing bytes.
 func (u *Upload) Append(ctx context.Context, body io.Reader, length int64) error {
 	size := u.Size() - u.Offset()
 	if length >= 0 {

@@ -10,10 +10,9 @@ import (
 	"gostore/common/hash"
 )
 
-// Store stores a body of at most version.Size bytes and returns the version that it adds. The hash
-// need not be known in advance. A body of several pieces works like an upload in one request. The
-// caller may add to version.Headers until the body has ended.
-func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader,
+// putPieces is Put for a body that is cut into pieces, so its hash need not be known in advance. A
+// body of several pieces works like an upload in one request.
+func (s *Service) putPieces(ctx context.Context, version es.Metadata, body io.Reader,
 	precondition leases.Condition) (es.Metadata, error) {
 	releaseSpool, err := takeSpool(ctx, version.Size) // the caller has taken the memory
 	if err != nil {
@@ -22,7 +21,7 @@ func (s *Service) Store(ctx context.Context, version es.Metadata, body io.Reader
 	defer releaseSpool()
 
 	if version.Size <= MaxPiece {
-		return s.storeOnePiece(ctx, version, body, precondition, s.cutter.receive)
+		return s.putOnePiece(ctx, version, body, precondition, s.cutter.receive)
 	}
 
 	id := hash.Of([]byte(rand.Text())).Hex() // no client can continue this upload

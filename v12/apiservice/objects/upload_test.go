@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"errors"
-	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -12,30 +11,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/blobs"
-	"gostore/chapter12/blobs/leases"
-	"gostore/chapter12/blobs/locate"
-	"gostore/chapter12/cluster/heartbeat"
-	"gostore/chapter12/cluster/members"
 	"gostore/chapter12/es"
 	"gostore/common/httpd"
-	"gostore/common/metrics"
-	"gostore/common/rabbitmq"
 )
 
 // hopeless returns a new upload that can store neither pieces nor records.
 func hopeless(t *testing.T, size int64) *Upload {
-	log, stats := slog.New(slog.DiscardHandler), metrics.New()
-	client, err := rabbitmq.New("amqp://localhost", "", nil, stats, log) // never connects
-	require.NoError(t, err)
-	monitor := members.New(heartbeat.NewMonitor(client), nil, nil, log)
-	s := &Service{cutter: newCutter(t.TempDir(), maxBuffers)}
-	s.blobs = blobs.New(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
-	s.esClient, err = es.New(es.Config{URL: "127.0.0.1:1", Index: "none"}, stats, log) // refuses connections
-	require.NoError(t, err)
-	s.leaseClient = leases.New(nil, monitor.Live, nil, s.esClient)
 	first := es.Record{Object: &es.Metadata{Size: size}}
-	return &Upload{Service: s, first: first, last: first, sum: sha256.New()}
+	return &Upload{Service: serviceWithoutServers(t), first: first, last: first, sum: sha256.New()}
 }
 
 // TestAppendStreams checks that append stores a piece before it reads the next one, and stops if that fails.

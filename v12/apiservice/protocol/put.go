@@ -10,24 +10,24 @@ import (
 	"gostore/common/names"
 )
 
-// ParsePut returns the version and the hash that a request's headers announce. The version has no
-// number yet. ParsePut does not read the body.
-func ParsePut(r *http.Request) (es.Metadata, hash.Hash, error) {
+// ParsePut returns the version that a request's headers announce, with its hash but without a number.
+// It does not read the body.
+func ParsePut(r *http.Request) (es.Metadata, error) {
 	version, err := ParseMetadata(r)
 	if err != nil {
-		return es.Metadata{}, hash.Hash{}, err
+		return es.Metadata{}, err
 	}
 
 	blobHash, err := hash.FromHeader(r.Header)
 	if err != nil {
-		return es.Metadata{}, hash.Hash{}, err
+		return es.Metadata{}, err
 	}
 	if err := checkEmptyHash(r.ContentLength, blobHash); err != nil {
-		return es.Metadata{}, hash.Hash{}, err
+		return es.Metadata{}, err
 	}
 
 	version.Hash = blobHash.String()
-	return version, blobHash, nil
+	return version, nil
 }
 
 // ParseMetadata returns the version that a request adds, without its number and hash.

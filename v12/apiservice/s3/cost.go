@@ -2,7 +2,6 @@ package s3
 
 import (
 	"gostore/chapter12/apiservice/objects"
-	"gostore/chapter12/blobs/erasure"
 	"gostore/common/budget"
 )
 
@@ -24,7 +23,7 @@ func (r *request) takeMemory() (release func(), err error) {
 	if xmlSize < 0 || xmlSize > maxXMLSize {
 		xmlSize = maxXMLSize
 	}
-	cost := budget.Cost{Bytes: memoryPerXMLByte * xmlSize, Short: xmlSize <= erasure.MaxSmall}
+	cost := budget.Cost{Bytes: memoryPerXMLByte * xmlSize, Short: xmlSize <= objects.MaxSmall}
 
 	switch r.operation.name {
 	case "HeadBucket", "HeadObject", "DeleteObject":
@@ -40,12 +39,4 @@ func (r *request) takeMemory() (release func(), err error) {
 		cost.Bytes += settingMemory
 	}
 	return budget.Take(r.Context(), cost)
-}
-
-// cost returns what storeBody needs for b.
-func (b *verifyingBody) cost() budget.Cost {
-	if b.SHA256 == nil && b.Size > erasure.MaxSmall {
-		return objects.Cost(b.Size)
-	}
-	return objects.PutCost(b.Size)
 }

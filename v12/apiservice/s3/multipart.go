@@ -196,8 +196,9 @@ func (s *Service) copyPart(w http.ResponseWriter, r *request, part es.Metadata) 
 	}
 	defer content.Close() // never fails
 
+	part.Size = end - start
 	body := &verifyingBody{
-		Payload:        &signature.Payload{Reader: content, Size: end - start},
+		Payload:        &signature.Payload{Reader: content, Size: part.Size},
 		versionHeaders: part.Headers,
 	}
 	if err := body.start(r.Header); err != nil {

@@ -13,7 +13,6 @@ import (
 
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/apiservice/protocol"
-	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/buckets"
@@ -136,7 +135,12 @@ func (s *Service) storeRequestBody(
 		return es.Metadata{}, err
 	}
 
-	release, err := budget.Take(r.Context(), body.cost())
+	version.Size = body.Size
+	if body.SHA256 != nil {
+		version.Hash = hash.Hash(body.SHA256).String()
+	}
+
+	release, err := budget.Take(r.Context(), objects.PutCost(version))
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -145,7 +149,8 @@ func (s *Service) storeRequestBody(
 	return s.storeWithinQuota(r, version, body, condition)
 }
 
-// storeBody is like storeRequestBody, for a body from any source. The caller has checked the quota.
+// storeBody is like storeRequestBody, for a body from any source. The caller has set version.Size, and
+// checked the quota.
 func (s *Service) storeBody(
 	ctx context.Context, r *request, version es.Metadata, body *verifyingBody, condition leases.Condition,
 ) (es.Metadata, error) {
@@ -153,9 +158,8 @@ func (s *Service) storeBody(
 
 	headers := version.Headers
 	body.lastCheck = func() error { return s.prepareToAdd(r, headers) }
-	version.Size = body.Size
 
-	// The functions below do not read an empty body, but only a read verifies it. An error that
+	// Put does not read an empty body, but only a read verifies it. An error that
 	// merely wraps io.EOF is a failure, such as a broken connection to Elasticsearch.
 	if version.Size == 0 {
 		if _, err := body.Read(nil); err != io.EOF {
@@ -163,80 +167,11 @@ func (s *Service) storeBody(
 		}
 	}
 
-	if body.SHA256 != nil {
-		return s.storeWithKnownHash(ctx, version, body, condition)
-	}
-	return s.storeWithUnknownHash(ctx, version, body, condition)
-}
-
-// storeWithKnownHash stores a body whose SHA-256 the client has announced.
-func (s *Service) storeWithKnownHash(
-	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
-) (es.Metadata, error) {
-	version.Hash = hash.Hash(body.SHA256).String()
-
-	// An object from a multipart upload is a list of pieces: the blobs of its parts. So
-	// Objects.Store cuts a part into pieces, unless it is small. Any other body becomes one blob.
-	isPart := strings.HasPrefix(version.Name, buckets.PartsPrefix)
-	var err error
-	if isPart && version.Size > erasure.MaxSmall {
-		version, err = s.Objects.Store(ctx, version, body, condition)
-	} else {
-		version.Version, err = s.storeOneBlob(ctx, version, body, condition)
-	}
-
-	if errors.Is(err, hash.ErrMismatch) {
+	added, err := s.Objects.Put(ctx, version, body, condition)
+	if body.SHA256 != nil && errors.Is(err, hash.ErrMismatch) {
 		return es.Metadata{}, errHashMismatch()
 	}
-	if err != nil {
-		return es.Metadata{}, err
-	}
-	return version, nil
-}
-
-// storeOneBlob stores a body with a known hash, and returns the number of its version. The buffer
-// for a piece saves requests. But such a body can also be streamed, so it never waits for one.
-func (s *Service) storeOneBlob(
-	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
-) (int64, error) {
-	if version.Size > erasure.MaxSmall && version.Size <= objects.MaxPiece {
-		added, err := s.Objects.StoreInBuffer(ctx, version, body, condition)
-		if !errors.Is(err, objects.ErrNoBuffer) {
-			return added.Version, err
-		}
-	}
-
-	return s.Objects.Put(ctx, version, hash.Hash(body.SHA256), body, condition)
-}
-
-// storeWithUnknownHash reads a small body into memory to compute its SHA-256. It stores a large
-// body piece by piece.
-func (s *Service) storeWithUnknownHash(
-	ctx context.Context, version es.Metadata, body *verifyingBody, condition leases.Condition,
-) (es.Metadata, error) {
-	buffer, giveBack := s.Objects.Buffer(version.Size)
-	defer giveBack()
-	if buffer == nil {
-		return s.Objects.Store(ctx, version, body, condition)
-	}
-
-	// The file in a form is shorter than the buffer, so ReadFull may fail for a complete body. Its
-	// error counts only if the body was not verified.
-	n, err := io.ReadFull(body, buffer)
-	if !body.isVerified() {
-		return es.Metadata{}, err
-	}
-	content := buffer[:n]
-
-	blobHash := hash.Of(content)
-	version.Hash = blobHash.String()
-	version.Size = int64(n)
-
-	version.Version, err = s.Objects.PutBytes(ctx, version, blobHash, content, condition)
-	if err != nil {
-		return es.Metadata{}, err
-	}
-	return version, nil
+	return added, err
 }
 
 // prepareToAdd is the last step before a version with these headers is added. It authorizes the

@@ -1,7 +1,7 @@
 // Package s3 serves objects over the API of Amazon S3:
 // https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html
 //
-// The object s3://BUCKET/KEY is the object BUCKET/KEY of package objects, so each API can read what
+// The object s3://BUCKET/KEY is the object BUCKET/KEY of the native API, so each API can read what
 // the other has stored. What only S3 needs, such as ETags and tags, is stored in the headers of the
 // version.
 package s3

@@ -319,7 +319,7 @@ func TestXMLDropsNothing(t *testing.T) {
 	}
 }
 
-// TestXMLOfRulesAndTags checks the bodies that only this chapter has. A rule without its prefix
+// TestXMLOfRulesAndTags checks the bodies with rules and tags. A rule without its prefix
 // would expire the whole bucket.
 func TestXMLOfRulesAndTags(t *testing.T) {
 	const rule = `<Filter Prefix="tmp/"/><Status>Enabled</Status><Expiration><Days>1</Days></Expiration>`

@@ -122,7 +122,7 @@ func parseCreation(r *http.Request) (es.Record, error) {
 
 	// The digest is optional. ParsePut requires one, and adds it to the metadata.
 	if r.Header.Get("Digest") != "" || r.Header.Get("Repr-Digest") != "" {
-		version, _, err = protocol.ParsePut(put) // _ is the hash, which version has too
+		version, err = protocol.ParsePut(put)
 		if err != nil {
 			return es.Record{}, err
 		}
