@@ -129,9 +129,7 @@ func (b *Blobs) PutStream(ctx context.Context, blob rs.Blob, body *hash.Reader, 
 	return b.storeBlob(ctx, blob, checkAtEnd(stripes, lastCheck))
 }
 
-// storeBlob writes the shards of a blob to the data services. Equal content is stored once: each
-// shard goes to its home, a data service that is computed from the blob's hash. The home keeps its
-// old file if it has an intact one.
+// storeBlob writes each shard of a blob to its home, which keeps its old file if that is intact.
 //
 // It reads all stripes even if the blob is already stored, because a body returns an error if its
 // hash is wrong. Otherwise a client could send the hash of somebody else's blob and then read it.

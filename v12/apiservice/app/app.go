@@ -269,17 +269,15 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		Objects:     objectService,
 		Metadata:    esClient,
 		Leases:      leaseClient,
+		Locator:     locator,
 		Quotas:      quotas,
 		TimeReached: clocks.AtLeast,
 	}
 	tusService := &tus.Service{Objects: objectService}
-	routes := httpd.Routes{
-		"objects":  nativeService.Handler(tusService.Creation()),
-		"uploads":  tusService.Handler(),
-		"versions": native.Versions(esClient),
-		"locate":   native.Locate(locator),
-		"healthz":  httpd.Health(healthChecks...),
-	}
+
+	routes := nativeService.Routes(tusService.Creation())
+	routes["uploads"] = tusService.Handler()
+	routes["healthz"] = httpd.Health(healthChecks...)
 
 	// Behind the guard, such a request is signed, or the operator trusts all clients of this API.
 	isGuarded := func(r *http.Request) bool { return !accounts.IsPublic(r) }

@@ -7,18 +7,13 @@ import (
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
 	"gostore/chapter12/tenants/buckets"
-	"gostore/common/names"
 )
 
 // delete adds a version that marks the object as deleted. Earlier versions can still be read by
 // their number.
 // If the request names a version, delete removes that version instead.
 func (s *Service) delete(w http.ResponseWriter, r *http.Request) error {
-	name, err := names.FromPath(r.URL.EscapedPath())
-	if err != nil {
-		return err
-	}
-	number, err := protocol.VersionNumberOf(r)
+	name, number, err := protocol.ParseTarget(r)
 	if err != nil {
 		return err
 	}

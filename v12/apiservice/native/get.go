@@ -7,7 +7,6 @@ import (
 	"gostore/chapter12/apiservice/protocol"
 	"gostore/chapter12/es"
 	"gostore/common/hash"
-	"gostore/common/names"
 )
 
 // get handles GET and HEAD. HEAD reads only the metadata.
@@ -21,6 +20,9 @@ func (s *Service) get(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
+	if r.Method == http.MethodHead {
+		r.Header.Del("Range") // in plain HTTP, only GET has ranges
+	}
 	setHeaders(w, version, blobHash)
 	return protocol.Serve(w, r, s.Objects, version)
 }
@@ -28,11 +30,7 @@ func (s *Service) get(w http.ResponseWriter, r *http.Request) error {
 // findVersion returns the version that a request asks for, by default the newest. If that version
 // marks the object as deleted, the error is es.ErrNotFound.
 func (s *Service) findVersion(r *http.Request) (es.Metadata, error) {
-	name, err := names.FromPath(r.URL.EscapedPath())
-	if err != nil {
-		return es.Metadata{}, err
-	}
-	number, err := protocol.VersionNumberOf(r)
+	name, number, err := protocol.ParseTarget(r)
 	if err != nil {
 		return es.Metadata{}, err
 	}

@@ -15,30 +15,36 @@ import (
 
 	"gostore/chapter12/apiservice/objects"
 	"gostore/chapter12/blobs/leases"
+	"gostore/chapter12/blobs/locate"
 	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/quota"
 	"gostore/common/httpd"
 )
 
-// Service answers requests for objects.
+// Service answers requests of the native API. It is safe for concurrent use.
 type Service struct {
 	Objects  *objects.Service
 	Metadata *es.Client
 	Leases   *leases.Client
+	Locator  *locate.Locator
 	Quotas   *quota.Ledger
 
 	// TimeReached returns the time by which retentions end: see lock.Actor.
 	TimeReached func() time.Time
 }
 
-// Handler serves /objects/NAME.
-// uploadMethods are the methods that start resumable uploads.
-func (s *Service) Handler(uploadMethods httpd.Methods) http.Handler {
+// Routes returns the handlers of all paths. uploadMethods start resumable uploads at /objects/NAME.
+func (s *Service) Routes(uploadMethods httpd.Methods) httpd.Routes {
 	methods := httpd.Methods{
 		http.MethodPut:    s.put,
 		http.MethodGet:    s.get,
 		http.MethodDelete: s.delete,
 	}
 	maps.Copy(methods, uploadMethods)
-	return methods
+
+	return httpd.Routes{
+		"objects":  methods,
+		"versions": httpd.Methods{http.MethodGet: s.listVersions},
+		"locate":   httpd.Methods{http.MethodGet: s.locate},
+	}
 }

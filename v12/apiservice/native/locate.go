@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"net/http"
 
-	"gostore/chapter12/blobs/locate"
 	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"
@@ -12,18 +11,10 @@ import (
 	"gostore/common/names"
 )
 
-// Locate serves GET /locate/HASH. The hash is base64, percent-encoded.
-func Locate(locator *locate.Locator) http.Handler {
-	get := func(w http.ResponseWriter, r *http.Request) error {
-		return locateBlob(w, r, locator)
-	}
-	return httpd.Methods{http.MethodGet: get}
-}
-
-// locateBlob responds with a JSON map from the number of each shard to the address of its data service.
+// locate responds with a JSON map from the number of each shard to the address of its data service.
 // If it finds none, the error is a 404, or a 503 if some data services have not replied.
-func locateBlob(w http.ResponseWriter, r *http.Request, locator *locate.Locator) error {
-	name, err := names.FromPath(r.URL.EscapedPath())
+func (s *Service) locate(w http.ResponseWriter, r *http.Request) error {
+	name, err := names.FromPath(r.URL.EscapedPath()) // a hash in base64
 	if err != nil {
 		return err
 	}
@@ -34,7 +25,7 @@ func locateBlob(w http.ResponseWriter, r *http.Request, locator *locate.Locator)
 
 	// The request has no size. Assume a blob that is large enough to have all six shards.
 	blob := rs.NewBlob(rs.StripeSize, blobHash)
-	locations, complete, err := locator.LocateAmongAll(r.Context(), blob)
+	locations, complete, err := s.Locator.LocateAmongAll(r.Context(), blob)
 	if err != nil {
 		return err
 	}

@@ -24,18 +24,10 @@ const listMemory = 3 << 20
 // They are not objects, so the list leaves them out.
 const internalPrefix = "\x00"
 
-// Versions serves /versions/ and /versions/NAME. Each version is a line of JSON, and the lines are
-// sorted by name and version. It streams the list, so a long list takes no more memory than a short one.
-func Versions(esClient *es.Client) http.Handler {
-	get := func(w http.ResponseWriter, r *http.Request) error {
-		return list(w, r, esClient)
-	}
-	return httpd.Methods{http.MethodGet: get}
-}
-
-// list sends the versions of the requested object, or those of all objects. If the requested object
-// has no version, the error is es.ErrNotFound.
-func list(w http.ResponseWriter, r *http.Request, esClient *es.Client) error {
+// listVersions sends the versions of the requested object, or those of all objects. If the requested
+// object has no version, the error is es.ErrNotFound. Each version is a line of JSON, sorted by name
+// and version. A long list takes no more memory than a short one.
+func (s *Service) listVersions(w http.ResponseWriter, r *http.Request) error {
 	name, err := nameOf(r)
 	if err != nil {
 		return err
@@ -53,7 +45,7 @@ func list(w http.ResponseWriter, r *http.Request, esClient *es.Client) error {
 	encoder.SetEscapeHTML(false) // keep <, > and & in names readable
 
 	found := false
-	err = esClient.Each(r.Context(), name, func(version es.Metadata) error {
+	err = s.Metadata.Each(r.Context(), name, func(version es.Metadata) error {
 		if strings.HasPrefix(version.Name, internalPrefix) {
 			return nil
 		}

@@ -1,9 +1,6 @@
 package objects
 
 import (
-	"context"
-	"io"
-
 	"gostore/chapter12/blobs/erasure"
 	"gostore/chapter12/es"
 	"gostore/common/budget"
@@ -60,48 +57,4 @@ func smallCost(size int64) budget.Cost {
 	buffer := min(8*size, MaxSmall) // a buffer from a pool may be eight times too large
 	shards := buffer * 3 / 2
 	return budget.Cost{Bytes: connectionMemory + buffer + shards, Short: true}
-}
-
-// appendWithinBudget is like append, but first waits for the memory and the disk space that the
-// request may need.
-func (u *Upload) appendWithinBudget(ctx context.Context, body io.Reader, length int64) error {
-	releaseMemory, err := budget.Take(ctx, piecesCost(u.Size()))
-	if err != nil {
-		return err
-	}
-	defer releaseMemory()
-
-	releaseSpool, err := takeSpool(ctx, u.Size())
-	if err != nil {
-		return err
-	}
-	defer releaseSpool()
-
-	return u.append(ctx, body, length)
-}
-
-// takeSpool waits for the disk space for one piece of an object of size bytes. A request takes it
-// before it reads its body, so that it is not refused halfway.
-func takeSpool(ctx context.Context, size int64) (release func(), err error) {
-	if size <= MaxSmall {
-		return func() {}, nil
-	}
-	return budget.TakeSpool(ctx, min(size, MaxPiece))
-}
-
-// cut is like cutter.cut. But a small object gets a buffer of its own, so that it never waits
-// behind the pieces of large ones.
-func (u *Upload) cut(body io.Reader, store storeFunc) error {
-	if u.Size() <= MaxSmall {
-		return fillAndStore(make([]byte, u.Size()), body, store)
-	}
-	return u.cutter.cut(body, store)
-}
-
-// buffersFor returns how many buffers of each kind the cutter gets. Together they take an eighth of
-// the memory limit at most, unless that is too little for one.
-func buffersFor(memoryLimit int64) int {
-	const kinds = 2
-	fitting := int(memoryLimit / 8 / kinds / MaxPiece)
-	return max(1, min(fitting, maxBuffers))
 }

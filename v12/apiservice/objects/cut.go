@@ -33,6 +33,14 @@ func newCutter(spoolDir string, permits int) *cutter {
 	}
 }
 
+// buffersFor returns how many buffers of each kind the cutter gets. Together they take an eighth of
+// the memory limit at most, unless that is too little for one.
+func buffersFor(memoryLimit int64) int {
+	const kinds = 2
+	fitting := int(memoryLimit / 8 / kinds / MaxPiece)
+	return max(1, min(fitting, maxBuffers))
+}
+
 // storeFunc stores a piece. It may use the whole capacity of the slice, until it returns.
 type storeFunc func(piece []byte) error
 
@@ -54,6 +62,15 @@ func (c *cutter) cut(body io.Reader, store storeFunc) error {
 			return err
 		}
 	}
+}
+
+// cut is like cutter.cut. But a small object gets a buffer of its own, so that it never waits
+// behind the pieces of large ones.
+func (u *Upload) cut(body io.Reader, store storeFunc) error {
+	if u.Size() <= MaxSmall {
+		return fillAndStore(make([]byte, u.Size()), body, store)
+	}
+	return u.cutter.cut(body, store)
 }
 
 // cutPiece receives the next piece, and stores what has arrived, even if the body fails.

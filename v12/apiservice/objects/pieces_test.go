@@ -79,8 +79,8 @@ func TestPieces(t *testing.T) {
 	t.Run("from piece to piece", func(t *testing.T) { testNextPiece(t, c, pieces[:4]) })
 }
 
-// TestPiecesWriteThemselves fails if io.Copy moves an object in pieces through its own buffer.
-func TestPiecesWriteThemselves(t *testing.T) {
+// TestPiecesAreWrittenInStripes fails if io.Copy moves an object in pieces through its own buffer.
+func TestPiecesAreWrittenInStripes(t *testing.T) {
 	c := fakeBlobs{}
 	piece := c.put(strings.Repeat("a", rs.StripeSize))
 	lost := es.Blob{Hash: hash.Of([]byte("??")), Size: 2}

@@ -15,7 +15,6 @@ import (
 	"gostore/chapter12/cluster/heartbeat"
 	"gostore/chapter12/cluster/members"
 	"gostore/chapter12/es"
-	"gostore/chapter12/rs"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -42,8 +41,9 @@ func serviceWithoutServers(t *testing.T) *Service {
 // locating has failed, and that the error of Elasticsearch wins.
 func TestLocateWaitsForElasticsearch(t *testing.T) {
 	h := serviceWithoutServers(t)
+	large := es.Metadata{Name: "large", Size: MaxSmall + 1, Hash: hash.Of([]byte("body")).String()}
 
-	_, err := h.locateShards(t.Context(), rs.NewBlob(0, hash.Of(nil)))
+	_, err := h.PutUnbuffered(t.Context(), large, strings.NewReader("body"), nil)
 
 	require.ErrorIs(t, err, es.ErrUnreachable, "the error is %v instead of that of Elasticsearch", err)
 }

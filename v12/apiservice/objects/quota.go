@@ -6,6 +6,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/quota"
+	"gostore/common/budget"
 )
 
 // CheckQuota refuses an upload whose object does not fit now, before the client sends any of it. It
@@ -35,5 +36,17 @@ func (u *Upload) Append(ctx context.Context, body io.Reader, length int64) error
 	}
 	defer claim.Release()
 
-	return u.appendWithinBudget(quota.WithClaim(ctx, claim), claim.Reader(body), length)
+	releaseMemory, err := budget.Take(ctx, piecesCost(u.Size()))
+	if err != nil {
+		return err
+	}
+	defer releaseMemory()
+
+	releaseSpool, err := takeSpool(ctx, u.Size())
+	if err != nil {
+		return err
+	}
+	defer releaseSpool()
+
+	return u.append(quota.WithClaim(ctx, claim), claim.Reader(body), length)
 }

@@ -13,12 +13,9 @@ import (
 	"gostore/common/hash"
 )
 
-// A small object fits in memory. Each of its shards has a home: a data service that the API service
-// computes from the hash, so it need not ask where the shards are. Each shard takes one request.
-//
-// If anything goes wrong, the object takes the regular path instead, which locates the shards and
-// streams them. A GET can still do that, because the client gets no byte before the whole object is
-// verified.
+// A small object fits in memory, and each of its shards takes one request to its home. If anything
+// goes wrong, the object takes the regular path instead, which locates the shards and streams them. A
+// GET can still do that, because the client gets no byte before the whole object is verified.
 
 // errFallback means that an object has to take the regular path.
 var errFallback = errors.New("the object is not at its homes")

@@ -1,9 +1,11 @@
 package objects
 
 import (
+	"context"
 	"fmt"
 	"os"
 
+	"gostore/common/budget"
 	"gostore/common/httpd"
 )
 
@@ -70,4 +72,13 @@ func CheckSpool(dir string) error {
 		return fmt.Errorf("SPOOL_DIR must be a writable directory: %w", err)
 	}
 	return file.Close()
+}
+
+// takeSpool waits for the disk space for one piece of an object of size bytes. A request takes it
+// before it reads its body, so that it is not refused halfway.
+func takeSpool(ctx context.Context, size int64) (release func(), err error) {
+	if size <= MaxSmall {
+		return func() {}, nil
+	}
+	return budget.TakeSpool(ctx, min(size, MaxPiece))
 }

@@ -13,13 +13,11 @@ import (
 )
 
 // Serve sends a version in response to a GET or HEAD. The caller must have set the headers that
-// describe it. HEAD reads only the metadata. Conditions and ranges follow RFC 9110.
+// describe it. HEAD reads only the metadata. Conditions and ranges follow RFC 9110, except that a
+// range also applies to HEAD, as in S3.
 func Serve(w http.ResponseWriter, r *http.Request, store *objects.Service, version es.Metadata) error {
 	if err := CheckConditions(r.Header, version); err != nil {
 		return handleUnmetCondition(w, err)
-	}
-	if r.Method == http.MethodHead {
-		return nil
 	}
 
 	requested, err := partOf(r.Header, ETag(version), version.Size)
@@ -27,10 +25,12 @@ func Serve(w http.ResponseWriter, r *http.Request, store *objects.Service, versi
 		return err
 	}
 
+	if r.Method == http.MethodHead {
+		requested.writeHeader(w, version.Size)
+		return nil
+	}
 	return store.Get(r.Context(), version, requested.from, requested.to, func(content io.Reader) error {
-		if requested.partial {
-			requested.writeHeader(w, version.Size)
-		}
+		requested.writeHeader(w, version.Size)
 		return send(w, r, content)
 	})
 }
@@ -45,24 +45,6 @@ func send(w http.ResponseWriter, r *http.Request, content io.Reader) error {
 	// are decoded together) at a time.
 	_, err := io.Copy(httpd.Stream(w, r), content)
 	return err
-}
-
-// Head handles HEAD for S3, where a range changes the headers as it does for GET. In plain HTTP,
-// HEAD ignores ranges.
-func Head(w http.ResponseWriter, r *http.Request, version es.Metadata) error {
-	if err := CheckConditions(r.Header, version); err != nil {
-		return handleUnmetCondition(w, err)
-	}
-
-	requested, err := partOf(r.Header, ETag(version), version.Size)
-	if err != nil {
-		return err
-	}
-
-	if requested.partial {
-		requested.writeHeader(w, version.Size)
-	}
-	return nil
 }
 
 // ETag returns the ETag of a version. A version stored over S3 has it in its headers, because S3

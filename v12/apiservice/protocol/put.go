@@ -7,7 +7,6 @@ import (
 	"gostore/chapter12/es"
 	"gostore/common/hash"
 	"gostore/common/httpd"
-	"gostore/common/names"
 )
 
 // ParsePut returns the version that a request's headers announce, with its hash but without a number.
@@ -32,12 +31,12 @@ func ParsePut(r *http.Request) (es.Metadata, error) {
 
 // ParseMetadata returns the version that a request adds, without its number and hash.
 func ParseMetadata(r *http.Request) (es.Metadata, error) {
-	name, err := names.FromPath(r.URL.EscapedPath())
+	name, number, err := ParseTarget(r)
 	if err != nil {
 		return es.Metadata{}, err
 	}
-	if err := refuseVersion(r); err != nil {
-		return es.Metadata{}, err
+	if number > 0 { // versions never change
+		return es.Metadata{}, httpd.Errorf(http.StatusBadRequest, "%s takes no version: it adds one", r.Method)
 	}
 	if err := httpd.NoPartialPut(r); err != nil {
 		return es.Metadata{}, err

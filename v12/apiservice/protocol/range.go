@@ -115,8 +115,11 @@ func unsatisfiable(size int64) error {
 	return err
 }
 
-// writeHeader starts a 206 response for this part of an object of size bytes.
+// writeHeader starts a 206 response if p is a range of an object of size bytes.
 func (p part) writeHeader(w http.ResponseWriter, size int64) {
+	if !p.partial {
+		return
+	}
 	w.Header().Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", p.from, p.to-1, size))
 	w.Header().Set("Content-Length", strconv.FormatInt(p.to-p.from, 10))
 	w.WriteHeader(http.StatusPartialContent)

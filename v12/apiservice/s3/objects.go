@@ -258,9 +258,6 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	if r.Method == http.MethodHead {
-		return protocol.Head(w, r.Request, withETag(version))
-	}
 	return protocol.Serve(w, r.Request, s.Objects, withETag(version))
 }
 
