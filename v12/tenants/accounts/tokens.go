@@ -46,7 +46,7 @@ func (d *Directory) authenticateToken(r *http.Request) (Account, signature.Signa
 	return account, signed, err
 }
 
-// forTusClient turns a 503 for the HEAD of an upload into 423, as package uploads does. After a 503,
+// forTusClient turns a 503 for the HEAD of an upload into 423, as package tus does. After a 503,
 // tus-js-client would start a new upload.
 func forTusClient(r *http.Request, err error) error {
 	asksForOffset := r.Method == http.MethodHead && isForUpload(r)
