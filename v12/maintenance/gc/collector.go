@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/es/changes"
 	"gostore/chapter12/health/status"
 	"gostore/chapter12/internal/task"
 	"gostore/chapter12/lock"
-	"gostore/chapter12/maintenance/changes"
 	"gostore/chapter12/maintenance/rollback"
 	"gostore/common/hash"
 )

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/es/changes"
 	"gostore/chapter12/health/status"
-	"gostore/chapter12/maintenance/changes"
 	"gostore/chapter12/maintenance/rollback"
 	"gostore/chapter12/rs"
 	"gostore/common/hash"

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
+	"gostore/chapter12/es/changes"
 	"gostore/chapter12/lock"
-	"gostore/chapter12/maintenance/changes"
 )
 
 // lockedHistory is a history whose versions may have locks.

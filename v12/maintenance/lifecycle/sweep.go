@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/changes"
+	"gostore/chapter12/es/changes"
 	"gostore/chapter12/tenants/buckets"
 )
 
