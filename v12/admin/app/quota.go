@@ -13,7 +13,6 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/internal/task"
-	"gostore/chapter12/maintenance/usage"
 	"gostore/chapter12/tenants/buckets"
 	"gostore/chapter12/tenants/quota"
 	"gostore/common/metrics"
@@ -67,7 +66,7 @@ func countQuotas(ctx context.Context, metadata *es.Client) (quota.Limits, quota.
 		return nil, quota.Count{}, err
 	}
 
-	count, err := usage.NewCounter(metadata).Count(ctx, limits)
+	count, err := quota.NewCounter(metadata).Count(ctx, limits)
 	return limits, count, err
 }
 
@@ -88,7 +87,7 @@ func (a *admin) recountQuotas(ctx context.Context, metadata *es.Client) {
 }
 
 func publishCount(ctx context.Context, metadata *es.Client, limits quota.Limits) error {
-	count, err := usage.NewCounter(metadata).Count(ctx, limits)
+	count, err := quota.NewCounter(metadata).Count(ctx, limits)
 	if err != nil {
 		return err
 	}

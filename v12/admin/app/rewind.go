@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"gostore/chapter12/admin/rewind"
-	"gostore/chapter12/maintenance/usage"
 	"gostore/chapter12/tenants/quota"
 )
 
@@ -275,6 +274,6 @@ func (r *rewinding) countBucket(ctx context.Context) (limit, used int64, err err
 		return 0, 0, errNoQuota
 	}
 
-	count, err := usage.NewCounter(metadata).Count(ctx, quota.Limits{r.job.Name: limit})
+	count, err := quota.NewCounter(metadata).Count(ctx, quota.Limits{r.job.Name: limit})
 	return limit, count.Bytes[r.job.Name], err
 }

@@ -25,6 +25,9 @@ const (
 	fewWrites = 1000
 )
 
+// SweepID is the ID of the job that removes replaced versions.
+const SweepID = "sweep"
+
 // Job works on all versions of up to es.MaxNames objects, whose names are sorted. If names is nil,
 // it stands for all objects, and the job must refresh the index before it searches.
 type Job func(ctx context.Context, names []string) error
@@ -90,10 +93,10 @@ func (f *Follower) Run(ctx context.Context, job Job) error {
 	return nil
 }
 
-// Cursor returns a moment before the last complete run of the job with this ID, or the zero value if
-// there was none.
-func Cursor(ctx context.Context, metadata *es.Client, id string) (es.Cursor, error) {
-	last, err := load(ctx, metadata.MaintenanceDocument(id))
+// SweptUpTo returns a moment such that all versions that were replaced before it are removed. It
+// returns the zero value before the first sweep.
+func SweptUpTo(ctx context.Context, metadata *es.Client) (es.Cursor, error) {
+	last, err := load(ctx, metadata.MaintenanceDocument(SweepID))
 	return last.Cursor, err
 }
 

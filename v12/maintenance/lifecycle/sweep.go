@@ -17,9 +17,6 @@ import (
 	"gostore/chapter12/tenants/buckets"
 )
 
-// progressID is the ID of the document that says how far the sweep has got.
-const progressID = "sweep"
-
 // Sweeper does the maintenance that only S3 needs. It is not safe for concurrent use.
 type Sweeper struct {
 	// Stamp returns the time for a new delete marker. It starts as the function that decides what
@@ -49,7 +46,7 @@ func NewSweeper(metadata *es.Client, now func() time.Time, uploadAge, day time.D
 		TimeReached: now,
 
 		store:     &buckets.Store{Metadata: metadata},
-		changes:   changes.NewFollower(metadata, progressID, noSetting, log),
+		changes:   changes.NewFollower(metadata, changes.SweepID, noSetting, log),
 		now:       now,
 		uploadAge: uploadAge,
 		day:       day,
@@ -244,12 +241,6 @@ func (sw *Sweeper) removeHidden(ctx context.Context) error {
 		sw.log.Info("swept", "full", isFull, "removed", sw.numRemoved)
 	}
 	return nil
-}
-
-// SweptUpTo returns a moment such that all versions that were replaced before it are removed. It
-// returns the zero value before the first sweep.
-func SweptUpTo(ctx context.Context, metadata *es.Client) (es.Cursor, error) {
-	return changes.Cursor(ctx, metadata, progressID)
 }
 
 // removeHiddenAmong does the work of removeHidden for all versions of some names. They must be

@@ -1,3 +1,4 @@
+// Package usage keeps the counts of the buckets with a quota up to date, and warns before one is full.
 package usage
 
 import (
@@ -32,7 +33,7 @@ const (
 // counts. Its Latest and Warnings may be called while it runs.
 type Worker struct {
 	metadata *es.Client
-	counter  *Counter
+	counter  *quota.Counter
 	pause    time.Duration
 	log      *slog.Logger
 	changed  fresh.Signal
@@ -51,7 +52,7 @@ type Worker struct {
 func NewWorker(metadata *es.Client, passInterval time.Duration, log *slog.Logger) *Worker {
 	return &Worker{
 		metadata: metadata,
-		counter:  NewCounter(metadata),
+		counter:  quota.NewCounter(metadata),
 		pause:    min(maxPause, passInterval),
 		log:      log,
 		count:    quota.Count{Began: time.Now()}, // the first count gets its minute too

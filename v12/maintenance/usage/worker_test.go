@@ -87,3 +87,16 @@ func TestWorkerFollowsChanges(t *testing.T) {
 		require.EqualValues(t, 7, w.Latest()["one"].Used)
 	})
 }
+
+// TestWarnings checks that the operator learns of an old count, but only if there is a quota.
+func TestWarnings(t *testing.T) {
+	var w Worker
+	w.count = quota.Count{Began: time.Now().Add(-time.Hour), Bytes: map[string]int64{"a": 84, "b": 85}}
+	require.Empty(t, w.Warnings())
+
+	w.limits = quota.Limits{"a": 100, "b": 100}
+	warnings := w.Warnings()
+	require.Len(t, warnings, 2)
+	require.Contains(t, warnings[0], "bucket b uses 85 B of its quota of 100 B (85 %)")
+	require.Contains(t, warnings[1], "have not been counted for 1h0m")
+}

@@ -1,4 +1,4 @@
-package usage
+package quota
 
 import (
 	"fmt"
@@ -13,22 +13,8 @@ import (
 	"gostore/chapter12/lock"
 	"gostore/chapter12/maintenance/lifecycle"
 	"gostore/chapter12/tenants/buckets"
-	"gostore/chapter12/tenants/quota"
 	"gostore/common/hash"
-	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
-
-func newMetadata(t *testing.T) *es.Client {
-	server, err := elastic.Listen("127.0.0.1:0", t.TempDir())
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, server.Close()) })
-
-	metadata, err := es.New(es.Config{URL: server.URL(), Index: "metadata"}, metrics.New(), slog.New(slog.DiscardHandler))
-	require.NoError(t, err)
-	t.Cleanup(metadata.Close)
-	return metadata
-}
 
 // TestCountEqualsListing writes, deletes and sweeps at random. After each step, the count must equal
 // the sizes that a listing of all versions shows.
@@ -40,7 +26,7 @@ func TestCountEqualsListing(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 
 	names := []string{"one", "one.two", "three"}
-	limits := quota.Limits{"one": 1, "one.two": 1}
+	limits := Limits{"one": 1, "one.two": 1}
 
 	for step := range 150 {
 		name := fmt.Sprint(names[random.IntN(len(names))], "/", random.IntN(3))
@@ -101,7 +87,7 @@ func TestCountFollowsUploads(t *testing.T) {
 		require.NoError(t, metadata.Uploads().BeginUpload(t.Context(), record))
 
 		for _, c := range []*Counter{counter, counter, NewCounter(metadata)} {
-			count, err := c.Count(t.Context(), quota.Limits{"one": 1})
+			count, err := c.Count(t.Context(), Limits{"one": 1})
 			require.NoError(t, err)
 			require.Equal(t, want, count.Bytes["one"])
 		}
@@ -115,17 +101,4 @@ func TestCountFollowsUploads(t *testing.T) {
 	add(es.Record{Upload: "a", Number: 2, Blob: piece, Piece: &es.Piece{Offset: 5}}, 15)
 	add(es.Record{Upload: "a", Number: 3, Object: &es.Metadata{Name: "one/a"}}, 5)
 	add(es.Record{Upload: "b", Number: 2, Ended: true}, 0)
-}
-
-// TestWarnings checks that the operator learns of an old count, but only if there is a quota.
-func TestWarnings(t *testing.T) {
-	w := NewWorker(newMetadata(t), time.Hour, slog.New(slog.DiscardHandler))
-	w.count = quota.Count{Began: time.Now().Add(-time.Hour), Bytes: map[string]int64{"a": 84, "b": 85}}
-	require.Empty(t, w.Warnings())
-
-	w.limits = quota.Limits{"a": 100, "b": 100}
-	warnings := w.Warnings()
-	require.Len(t, warnings, 2)
-	require.Contains(t, warnings[0], "bucket b uses 85 B of its quota of 100 B (85 %)")
-	require.Contains(t, warnings[1], "have not been counted for 1h0m")
 }

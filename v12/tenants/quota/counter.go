@@ -1,7 +1,4 @@
-// Package usage counts the bytes in the buckets that have a quota: those of objects, old versions
-// and open uploads, as "gostore-admin usage" shows them. It counts a bucket from scratch whenever it
-// may have changed, so no error can add up.
-package usage
+package quota
 
 import (
 	"context"
@@ -12,16 +9,17 @@ import (
 	"time"
 
 	"gostore/chapter12/es"
-	"gostore/chapter12/maintenance/lifecycle"
+	"gostore/chapter12/es/changes"
 	"gostore/chapter12/tenants/buckets"
-	"gostore/chapter12/tenants/quota"
 )
 
 // maxReuse is how long a bucket counts as unchanged. No search finds a document that an operator has
 // deleted by hand.
 const maxReuse = time.Hour
 
-// Counter counts buckets. It is not safe for concurrent use.
+// Counter counts the bytes in the buckets that have a quota: those of objects, old versions and open
+// uploads, as "gostore-admin usage" shows them. It counts a bucket from scratch whenever it may have
+// changed, so no error can add up. It is not safe for concurrent use.
 type Counter struct {
 	store     *buckets.Store
 	resumable *es.OpenUploads
@@ -38,34 +36,34 @@ func NewCounter(metadata *es.Client) *Counter {
 }
 
 // Count counts the buckets that have a limit.
-func (c *Counter) Count(ctx context.Context, limits quota.Limits) (quota.Count, error) {
+func (c *Counter) Count(ctx context.Context, limits Limits) (Count, error) {
 	// Read this before the refresh, which then shows all that the sweep had removed.
-	swept, err := lifecycle.SweptUpTo(ctx, c.store.Metadata)
+	swept, err := changes.SweptUpTo(ctx, c.store.Metadata)
 	if err != nil {
-		return quota.Count{}, err
+		return Count{}, err
 	}
 
 	began := time.Now()
 	bytes, err := c.countVersions(ctx, limits, swept)
 	if err != nil {
-		return quota.Count{}, err
+		return Count{}, err
 	}
 
 	// The uploads come last. One that is completed meanwhile is then missing from this count. In the
 	// other order it would count twice, and writes that fit would be refused.
 	if err := c.addMultipart(ctx, bytes); err != nil {
-		return quota.Count{}, err
+		return Count{}, err
 	}
 	if err := c.addResumable(ctx, bytes); err != nil {
-		return quota.Count{}, err
+		return Count{}, err
 	}
 
-	return quota.Count{Began: began, Took: time.Since(began), Bytes: bytes}, nil
+	return Count{Began: began, Took: time.Since(began), Bytes: bytes}, nil
 }
 
 // countVersions returns the bytes of the objects and old versions in each bucket. The sweep has
 // removed what was replaced before swept.
-func (c *Counter) countVersions(ctx context.Context, limits quota.Limits, swept es.Cursor) (map[string]int64, error) {
+func (c *Counter) countVersions(ctx context.Context, limits Limits, swept es.Cursor) (map[string]int64, error) {
 	index, err := c.store.Metadata.Indices().State(ctx)
 	if err != nil {
 		return nil, err
