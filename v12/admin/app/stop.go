@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gostore/chapter12/maintenance/stop"
+	"gostore/chapter12/health/status"
 )
 
 // stopCommand returns the command that says whether a reboot is safe.
@@ -40,7 +40,7 @@ func (a *admin) runOKToStop(cmd *cobra.Command, args []string) error {
 }
 
 // describeAnswer returns a no with its reasons, or a yes with its notes.
-func describeAnswer(answer stop.Answer) []string {
+func describeAnswer(answer status.StopAnswer) []string {
 	if len(answer.Reasons) > 0 {
 		return []string{"no", "  - " + strings.Join(answer.Reasons, "\n  - ")}
 	}
@@ -48,30 +48,30 @@ func describeAnswer(answer stop.Answer) []string {
 }
 
 // answerStop says whether name may be stopped. After any error, the answer is no.
-func (a *admin) answerStop(ctx context.Context, name string) stop.Answer {
+func (a *admin) answerStop(ctx context.Context, name string) status.StopAnswer {
 	// While the index is missing, maintenance may not answer. Elasticsearch can tell us why.
 	if a.knowsMetadata() {
 		if err := a.checkMetadata(ctx); err != nil {
-			return stop.Answer{Reasons: []string{err.Error()}}
+			return status.StopAnswer{Reasons: []string{err.Error()}}
 		}
 	}
 
 	answer, err := a.askToStop(ctx, name)
 	if err != nil {
-		return stop.Answer{Reasons: []string{"no answer from maintenance: " + err.Error()}}
+		return status.StopAnswer{Reasons: []string{"no answer from maintenance: " + err.Error()}}
 	}
 	return answer
 }
 
 // askToStop asks maintenance, and prints its progress. It waits as long as maintenance keeps
 // sending lines.
-func (a *admin) askToStop(ctx context.Context, name string) (stop.Answer, error) {
+func (a *admin) askToStop(ctx context.Context, name string) (status.StopAnswer, error) {
 	if err := a.env.Err(); err != nil {
-		return stop.Answer{}, err
+		return status.StopAnswer{}, err
 	}
 	address, err := a.findMaintenance(ctx)
 	if err != nil {
-		return stop.Answer{}, err
+		return status.StopAnswer{}, err
 	}
 
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -81,16 +81,16 @@ func (a *admin) askToStop(ctx context.Context, name string) (stop.Answer, error)
 
 	body, err := a.askMaintenance(ctx, http.MethodPost, address, "/ok-to-stop?name="+url.QueryEscape(name))
 	if err != nil {
-		return stop.Answer{}, err
+		return status.StopAnswer{}, err
 	}
 	defer body.Close() // only read
 
 	lines := json.NewDecoder(body)
 	shown := ""
 	for {
-		var line stop.Line
+		var line status.StopLine
 		if err := lines.Decode(&line); err != nil {
-			return stop.Answer{}, fmt.Errorf("the response broke off: %w", err)
+			return status.StopAnswer{}, fmt.Errorf("the response broke off: %w", err)
 		}
 		if line.Answer != nil {
 			return *line.Answer, nil

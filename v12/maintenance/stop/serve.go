@@ -7,16 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gostore/chapter12/health/status"
 	"gostore/common/httpd"
 	"gostore/common/service"
 )
-
-// Line is one line of the response. A count may take minutes, so a line of progress comes every
-// second, and shows that maintenance is alive. The last line has the answer.
-type Line struct {
-	Progress string  `json:"progress,omitempty"`
-	Answer   *Answer `json:"answer,omitempty"`
-}
 
 // Serve handles POST /ok-to-stop?name=NAME. It stops counting if the client leaves.
 func (c *Checker) Serve(w http.ResponseWriter, r *http.Request) error {
@@ -29,7 +23,7 @@ func (c *Checker) Serve(w http.ResponseWriter, r *http.Request) error {
 	setProgress := func(text string) { progress.Store(&text) }
 	setProgress("checking the data services and the servers")
 
-	answers := make(chan Answer, 1)
+	answers := make(chan status.StopAnswer, 1)
 	background := service.NewGroup(r.Context())
 	defer background.Stop()
 	background.Go(func(ctx context.Context) {
@@ -40,10 +34,10 @@ func (c *Checker) Serve(w http.ResponseWriter, r *http.Request) error {
 	for {
 		select {
 		case answer := <-answers:
-			return send(w, r, Line{Answer: &answer})
+			return send(w, r, status.StopLine{Answer: &answer})
 
 		case <-time.After(time.Second):
-			if err := send(w, r, Line{Progress: *progress.Load()}); err != nil {
+			if err := send(w, r, status.StopLine{Progress: *progress.Load()}); err != nil {
 				return err
 			}
 		}
@@ -51,7 +45,7 @@ func (c *Checker) Serve(w http.ResponseWriter, r *http.Request) error {
 }
 
 // send sends a line immediately.
-func send(w http.ResponseWriter, r *http.Request, line Line) error {
+func send(w http.ResponseWriter, r *http.Request, line status.StopLine) error {
 	if err := json.NewEncoder(httpd.Stream(w, r)).Encode(line); err != nil {
 		return err
 	}

@@ -31,15 +31,9 @@ const (
 	heartbeatTimeout = 6 * time.Second
 )
 
-// Answer is yes if it has no reasons.
-type Answer struct {
-	Reasons []string `json:"reasons"` // why not
-	Notes   []string `json:"notes"`   // what a yes does not cover
-}
-
 // no returns the answer with err as its reason.
-func no(err error) Answer {
-	return Answer{Reasons: []string{err.Error()}}
+func no(err error) status.StopAnswer {
+	return status.StopAnswer{Reasons: []string{err.Error()}}
 }
 
 // dataServices is implemented by members.Members.
@@ -78,7 +72,7 @@ func New(repairer *repair.Repairer, dataServices dataServices, prober *servers.P
 }
 
 // answer says whether name may be stopped. It calls progress with what it is doing.
-func (c *Checker) answer(ctx context.Context, name string, progress func(string)) Answer {
+func (c *Checker) answer(ctx context.Context, name string, progress func(string)) status.StopAnswer {
 	outage, err := c.repairer.NewOutage(ctx, name)
 	if err != nil {
 		return no(err)
@@ -114,10 +108,10 @@ func (c *Checker) answer(ctx context.Context, name string, progress func(string)
 }
 
 // checkQuickly makes the checks that need no count.
-func (c *Checker) checkQuickly(ctx context.Context, name string, outage *repair.Outage) Answer {
+func (c *Checker) checkQuickly(ctx context.Context, name string, outage *repair.Outage) status.StopAnswer {
 	machines := describeStop(outage)
 	ofServers := c.checkServers(ctx, machines)
-	answer := Answer{Reasons: ofServers.Refusals, Notes: ofServers.Caveats}
+	answer := status.StopAnswer{Reasons: ofServers.Refusals, Notes: ofServers.Caveats}
 
 	report := c.report(ctx)
 	answer.Reasons = append(answer.Reasons, journalProblems(report)...)
