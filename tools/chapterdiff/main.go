@@ -12,7 +12,8 @@
 // Titles and summaries are in the language of the locale; -lang en or -lang zh selects one.
 //
 // A step has two sizes: what there is to read, and what it only uses from common. parts.txt says
-// what the parts are. Module paths are normalised and go.sum is left out: see package step.
+// what the parts are, and moves.txt where chapter 12 has moved files. Import paths are normalised and
+// go.sum is left out: see package step.
 package main
 
 import (

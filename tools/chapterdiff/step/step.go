@@ -3,6 +3,7 @@
 // Chapters are compared as git compares two commits, with rename detection. Import paths of the
 // chapter's own module (gostore/chapter1, gostore/chapter2) are normalised first, so a file that
 // differs in nothing else is unchanged. go.sum, READMEs and ignored files are left out.
+// If the later chapter has another layout, the earlier one's files and imports first follow [MovesFile].
 //
 // A step teaches the changes in the chapter, and the files of common that [PartsFile] names for it.
 // It only uses the other files in the packages of common that it is the first to import,
@@ -192,62 +193,13 @@ func Between(ctx context.Context, root, from, to string) (s *Step, err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
 
 	s = &Step{From: from, To: to}
-	if err := s.copyTo(ctx, root, tmp); err != nil {
+	files, err := s.compare(ctx, root, tmp)
+	if err != nil {
 		return nil, err
 	}
-	if err := s.compare(ctx, tmp, parts, isUsed); err != nil {
+	common, err := filesOfCommon(ctx, root, tmp)
+	if err != nil {
 		return nil, err
-	}
-	return s, nil
-}
-
-// copyTo copies both chapters and common from root to dir, and sets s.Before.
-func (s *Step) copyTo(ctx context.Context, root, dir string) error {
-	for _, name := range []string{Nothing, "common"} { // git needs them even if they stay empty
-		if err := os.Mkdir(filepath.Join(dir, name), 0o755); err != nil {
-			return err
-		}
-	}
-
-	before, err := copyFiles(ctx, root, s.From, dir, IsLeftOut)
-	if err != nil {
-		return err
-	}
-	s.Before = before
-
-	if _, err := copyFiles(ctx, root, s.To, dir, IsLeftOut); err != nil {
-		return err
-	}
-
-	_, err = copyFiles(ctx, root, "common", dir, IsLeftOut)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil // a tree without common
-	}
-	return err
-}
-
-// compare fills s from the copies of the chapters and of common in dir.
-func (s *Step) compare(ctx context.Context, dir string, parts []Part, isUsed func(File) bool) error {
-	moved, err := s.takeMovedWiring(ctx, dir)
-	if err != nil {
-		return err
-	}
-	files, err := changes(ctx, dir, s.From, s.To)
-	if err != nil {
-		return err
-	}
-	files = append(files, moved...)
-
-	s.Unchanged = s.Before
-	for _, f := range files {
-		if f.isChanged() {
-			s.Unchanged--
-		}
-	}
-
-	common, err := changes(ctx, dir, Nothing, "common")
-	if err != nil {
-		return err
 	}
 	files = append(files, common...)
 
@@ -255,7 +207,46 @@ func (s *Step) compare(ctx context.Context, dir string, parts []Part, isUsed fun
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), strings.Compare(a.Name(), b.Name()))
 	})
 	s.Parts = split(files, parts, isUsed)
-	return nil
+	return s, nil
+}
+
+// compare copies the chapters from root to tmp, and returns the files that differ or have moved. It
+// sets s.Before and s.Unchanged.
+func (s *Step) compare(ctx context.Context, root, tmp string) ([]File, error) {
+	if err := os.Mkdir(filepath.Join(tmp, Nothing), 0o755); err != nil { // git needs the empty directory
+		return nil, err
+	}
+	before, moves, err := copier{root: root, dst: tmp, skip: IsLeftOut}.copyChapters(ctx, s.From, s.To)
+	if err != nil {
+		return nil, err
+	}
+
+	files, err := changes(ctx, tmp, s.From, s.To)
+	if err != nil {
+		return nil, err
+	}
+	files = s.showMoves(files, before, moves)
+
+	s.Before = len(before)
+	s.Unchanged = s.Before
+	for _, f := range files {
+		if f.isChanged() {
+			s.Unchanged--
+		}
+	}
+	return files, nil
+}
+
+// filesOfCommon copies common from root to tmp, and returns all its files as new ones.
+func filesOfCommon(ctx context.Context, root, tmp string) ([]File, error) {
+	_, err := copier{root: root, dst: tmp, skip: IsLeftOut}.copy(ctx, "common", nil)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil // a tree without common
+	}
+	if err != nil {
+		return nil, err
+	}
+	return changes(ctx, tmp, Nothing, "common")
 }
 
 // changes compares two directories or files in dir.
@@ -355,11 +346,10 @@ func All(ctx context.Context, root string) ([]*Step, error) {
 }
 
 // WriteFolders copies two chapters of root into dir, for an editor that compares folders. Files
-// that differ only in import paths are equal in the copies. It overwrites nothing: if dir has a
-// folder with the name of either chapter, it fails.
+// that differ only in import paths are equal in the copies, and both have the later chapter's
+// layout. It overwrites nothing: if dir has a folder with the name of either chapter, it fails.
 func WriteFolders(ctx context.Context, root, from, to, dir string, withTests bool) error {
-	chapters := []string{from, to}
-	for _, chapter := range chapters {
+	for _, chapter := range []string{from, to} {
 		if err := Check(root, chapter); err != nil {
 			return err
 		}
@@ -371,12 +361,8 @@ func WriteFolders(ctx context.Context, root, from, to, dir string, withTests boo
 	}
 
 	skip := func(path string) bool { return IsLeftOut(path) || (isTest(path) && !withTests) }
-	for _, chapter := range chapters {
-		if _, err := copyFiles(ctx, root, chapter, dir, skip); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, _, err := copier{root: root, dst: dir, skip: skip}.copyChapters(ctx, from, to)
+	return err
 }
 
 // IsLeftOut reports whether a file is neither compared nor ported,
@@ -390,33 +376,65 @@ func IsReadme(path string) bool {
 	return path == "README.md" || path == "README.zh.md"
 }
 
-// copyFiles copies the files below a directory of root, with normalised import paths, to the same
-// place in dst, except those to skip. It returns their number.
-func copyFiles(ctx context.Context, root, dir, dst string, skip func(path string) bool) (files int, err error) {
-	if dir == Nothing {
-		return 0, nil
+// copier copies directories of root to dst, with normalised import paths.
+type copier struct {
+	root, dst string
+	skip      func(path string) bool
+}
+
+// copyChapters copies two chapters. If from is the earlier one, its copy gets the layout of to. It
+// returns the files of from, and the moves that it has applied to them.
+func (c copier) copyChapters(ctx context.Context, from, to string) (paths []string, moves Moves, err error) {
+	source, _ := number(from)
+	target, _ := number(to)
+	if source < target {
+		moves, err = MovesBetween(c.root, from, to)
+		if err != nil {
+			return nil, nil, err
+		}
 	}
 
-	src := filepath.Join(root, dir)
+	paths, err = c.copy(ctx, from, moves)
+	if err != nil {
+		return nil, nil, err
+	}
+	_, err = c.copy(ctx, to, nil)
+	return paths, moves, err
+}
+
+// copy copies the files below dir to their places after the moves. It returns their original paths,
+// relative to dir.
+func (c copier) copy(ctx context.Context, dir string, moves Moves) ([]string, error) {
+	if dir == Nothing {
+		return nil, nil
+	}
+
+	src := filepath.Join(c.root, dir)
 	paths, err := List(ctx, src)
 	if err != nil {
-		return 0, fmt.Errorf("list the files of %s: %w", dir, err)
+		return nil, fmt.Errorf("list the files of %s: %w", dir, err)
 	}
-	paths = slices.DeleteFunc(paths, skip)
+	paths = slices.DeleteFunc(paths, c.skip)
 
-	if err := os.MkdirAll(filepath.Join(dst, dir), 0o755); err != nil { // it may be empty
-		return 0, err
+	if err := os.MkdirAll(filepath.Join(c.dst, dir), 0o755); err != nil { // it may be empty
+		return nil, err
 	}
 	for _, path := range paths {
+		moved, hasPlace := moves.Follow(path)
+		if !hasPlace {
+			return nil, fmt.Errorf("%s gives the place of %s/%s to another file", MovesFile, dir, path)
+		}
+
 		content, err := os.ReadFile(filepath.Join(src, path))
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
-		if err := write(filepath.Join(dst, dir, path), WithModule(content, "N")); err != nil {
-			return 0, err
+		content = WithModule(moves.Imports(path, content), "N")
+		if err := write(filepath.Join(c.dst, dir, moved), content); err != nil {
+			return nil, err
 		}
 	}
-	return len(paths), nil
+	return paths, nil
 }
 
 // WithModule replaces the module paths of all chapters, such as gostore/chapter1,

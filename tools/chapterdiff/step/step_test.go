@@ -146,31 +146,6 @@ func TestMoved(t *testing.T) {
 	require.False(t, File{New: "v2/main.go"}.Moved())
 }
 
-func TestWiringMoves(t *testing.T) {
-	const (
-		wiring = "\nfunc run() {\n\tserve()\n}\n"
-		main   = "package main\n\nfunc main() { app.Run() }\n"
-	)
-	root := tree(t, map[string]string{
-		"v1/data/main.go": main, "v2/data/main.go": main, "v3/data/main.go": main, // it never moves
-
-		"v1/api/main.go": "package main\n" + wiring,
-		"v2/api/main.go": main, "v2/api/app/app.go": "package app\n" + wiring,
-		"v3/api/main.go": main, "v3/api/app/app.go": "package app\n" + wiring,
-	})
-
-	s, err := Between(t.Context(), root, "v1", "v2")
-	require.NoError(t, err)
-	require.Equal(t, []File{
-		{New: "v2/api/main.go", Lines: Lines{3, 0}},
-		{Old: "v1/api/main.go", New: "v2/api/app/app.go", Lines: Lines{1, 1}},
-	}, withoutDiff(s))
-
-	s, err = Between(t.Context(), root, "v2", "v3")
-	require.NoError(t, err)
-	require.Empty(t, s.Files())
-}
-
 func TestDiffIsOfNormalisedFilesUnderTheirOwnPaths(t *testing.T) {
 	s, err := Between(t.Context(), tree(t, twoChapters()), "v1", "v2")
 	require.NoError(t, err)
