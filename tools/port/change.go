@@ -99,14 +99,25 @@ func read(path string) (*file, error) {
 	return &file{content, info.Mode()}, nil
 }
 
+// target is the chapter that gets the fix, and the moves that lead to its layout.
+type target struct {
+	root, chapter string
+	moves         step.Moves
+}
+
 // apply carries the change to a chapter.
-func (c change) apply(ctx context.Context, root, chapter string) (result, error) {
-	path := filepath.Join(root, chapter, c.path)
+func (c change) apply(ctx context.Context, to target) (result, error) {
+	moved, hasPlace := to.moves.Follow(c.path)
+	if !hasPlace {
+		return missing, nil
+	}
+
+	path := filepath.Join(to.root, to.chapter, moved)
 	ours, err := read(path)
 	if err != nil {
 		return "", err
 	}
-	old, changed := c.old.in(chapter), c.new.in(chapter)
+	old, changed := to.adjust(c.path, c.old), to.adjust(c.path, c.new)
 	switch {
 	case ours == nil && c.old == nil:
 		return create(path, changed, c.new.mode)
@@ -120,12 +131,12 @@ func (c change) apply(ctx context.Context, root, chapter string) (result, error)
 	return merge(ctx, path, old, changed)
 }
 
-// in returns the content as it would be in a chapter, nil without a file.
-func (f *file) in(chapter string) []byte {
+// adjust returns the content of a file with the chapter's import paths, nil without a file.
+func (to target) adjust(path string, f *file) []byte {
 	if f == nil {
 		return nil
 	}
-	return step.WithModule(f.content, strings.TrimPrefix(chapter, "v"))
+	return step.WithModule(to.moves.Imports(path, f.content), strings.TrimPrefix(to.chapter, "v"))
 }
 
 // create writes a new file, if its directory exists.

@@ -9,6 +9,9 @@
 // in v3 is merged into v4, and so on. Import paths are adjusted. go.sum is left to go mod tidy,
 // and each chapter keeps its README.
 //
+// The chapters may be in either order. Into chapter 12 and out of it, files and import paths follow
+// tools/chapterdiff/moves.txt.
+//
 // For each file the command prints what it did:
 //
 //	merged    the change is in the file now
@@ -86,7 +89,11 @@ func port(ctx context.Context, root, base string, chapters []string, w io.Writer
 		if i == 0 && len(changes) == 0 {
 			return fmt.Errorf("%s has no change against %s", chapters[0], base)
 		}
-		err = applyAll(ctx, changes, root, to, w)
+		moves, err := step.MovesBetween(root, chapters[i], to)
+		if err != nil {
+			return err
+		}
+		err = applyAll(ctx, changes, target{root: root, chapter: to, moves: moves}, w)
 		if rest := chapters[i+1:]; errors.Is(err, errConflicts) && len(rest) > 1 {
 			return fmt.Errorf("%w, then run: %s", err, command(base, rest))
 		}
@@ -98,17 +105,18 @@ func port(ctx context.Context, root, base string, chapters []string, w io.Writer
 }
 
 // applyAll applies every change to a chapter, even after a conflict: the next run takes the whole fix from there.
-func applyAll(ctx context.Context, changes []change, root, chapter string, w io.Writer) error {
+func applyAll(ctx context.Context, changes []change, to target, w io.Writer) error {
 	var conflicts error
 	for _, c := range changes {
-		result, err := c.apply(ctx, root, chapter)
+		result, err := c.apply(ctx, to)
 		if err != nil {
-			return fmt.Errorf("port %s to %s: %w", c.path, chapter, err)
+			return fmt.Errorf("port %s to %s: %w", c.path, to.chapter, err)
 		}
 		if result == conflict {
-			conflicts = fmt.Errorf("%w in %s", errConflicts, chapter)
+			conflicts = fmt.Errorf("%w in %s", errConflicts, to.chapter)
 		}
-		if _, err := fmt.Fprintf(w, "%-9s %s/%s\n", result, chapter, c.path); err != nil {
+		moved, _ := to.moves.Follow(c.path)
+		if _, err := fmt.Fprintf(w, "%-9s %s/%s\n", result, to.chapter, moved); err != nil {
 			return err
 		}
 	}

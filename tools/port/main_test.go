@@ -155,6 +155,65 @@ func TestDeletedFile(t *testing.T) {
 	requireFile(t, root, "v3/objects/old.go", "package objects\n")
 }
 
+// twoLayouts creates a repository in which v2 has moved a package, a single file, and the wiring.
+func twoLayouts(t *testing.T) string {
+	t.Helper()
+	root := repository(t)
+	write(t, root, map[string]string{
+		step.MovesFile: "v2\nnames/ tenants/names/\nobjects/size.go blobs/size.go\nmain.go app/app.go\n",
+
+		"v1/names/names.go": "package names\n", "v2/tenants/names/names.go": "package names\n",
+		"v1/objects/size.go": get, "v2/blobs/size.go": inBlobs(get),
+		"v2/app/app.go": "package main\n",
+	})
+	commit(t, root)
+	return root
+}
+
+// inBlobs returns a file of v1/objects as it is in v2/blobs.
+func inBlobs(source string) string {
+	return strings.NewReplacer("package objects", "package blobs", "chapter1/names", "chapter2/tenants/names").Replace(source)
+}
+
+// TestMovesAreFollowed ports the same fix into the new layout, and out of it.
+func TestMovesAreFollowed(t *testing.T) {
+	fixes := map[string]map[string]string{
+		"v1": {
+			"v1/main.go":         "package main // fixed\n",
+			"v1/names/new.go":    "package names\n\nimport (\n\t\"gostore/chapter1/names\"\n\t\"gostore/chapter1/rs\"\n)\n",
+			"v1/objects/size.go": fixed(get),
+		},
+		"v2": {
+			"v2/app/app.go":           "package main // fixed\n",
+			"v2/tenants/names/new.go": "package names\n\nimport (\n\t\"gostore/chapter2/rs\"\n\t\"gostore/chapter2/tenants/names\"\n)\n",
+			"v2/blobs/size.go":        inBlobs(fixed(get)),
+		},
+	}
+
+	for from, to := range map[string]string{"v1": "v2", "v2": "v1"} {
+		root := twoLayouts(t)
+		write(t, root, fixes[from])
+		out, err := ported(t, root, from, to)
+		require.NoError(t, err)
+
+		for path, content := range fixes[to] {
+			require.Contains(t, out, "merged    "+path+"\n")
+			requireFile(t, root, path, content)
+		}
+		requireFile(t, root, "v2/main.go", "package main\n")
+	}
+}
+
+// TestFileInTheOldPlaceIsNotPortedBack fails if a change of the short main.go lands in the wiring.
+func TestFileInTheOldPlaceIsNotPortedBack(t *testing.T) {
+	root := twoLayouts(t)
+	write(t, root, map[string]string{"v2/main.go": "package main // fixed\n"})
+	out, err := ported(t, root, "v2", "v1")
+	require.NoError(t, err)
+	require.Equal(t, "missing   v1/main.go\n", out)
+	requireFile(t, root, "v1/main.go", "package main\n")
+}
+
 func TestUsage(t *testing.T) {
 	root := repository(t)
 	for _, args := range [][]string{nil, {"v1"}, {"-colour", "v1", "v2"}} {
