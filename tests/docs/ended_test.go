@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/chapterdiff/step"
 )
 
 const endedFile = "testdata/ended.txt"
@@ -23,9 +25,12 @@ func TestNoTestIsLost(t *testing.T) {
 
 	var lost []string
 	for i, next := range names[1:] {
+		moves, err := step.MovesBetween(repository, names[i], next)
+		require.NoError(t, err)
+
 		for dir := range source {
 			if moduleOf(dir) == names[i] {
-				lost = append(lost, source.lostTests(dir, next)...)
+				lost = append(lost, source.lostTests(dir, source.successors(dir, next, moves))...)
 			}
 		}
 	}
@@ -44,13 +49,13 @@ func TestNoTestIsLost(t *testing.T) {
 // functions has the names of functions and methods, by directory and then by file name.
 type functions map[string]map[string][]string
 
-// lostTests returns the tests in dir that the chapter next does not have, as "DIRECTORY TEST".
+// lostTests returns the tests in dir that its successors do not have, as "DIRECTORY TEST".
 //
 // It leaves out the tests of a package that has ended, and those in NAME_test.go if NAME.go has
 // ended. A file has ended only if all its functions have too, or else it may just have a new name.
-func (f functions) lostTests(dir, next string) []string {
+func (f functions) lostTests(dir string, successors []string) []string {
 	remaining := map[string]bool{} // names of files and functions
-	for _, successor := range f.successors(dir, next) {
+	for _, successor := range successors {
 		for file, names := range f[successor] {
 			remaining[file] = true
 			for _, name := range names {
@@ -82,12 +87,19 @@ func (f functions) lostTests(dir, next string) []string {
 	return lost
 }
 
-// successors returns the directory of a package in the chapter next. If there is none, the package
-// may have moved. Then it returns all packages of that name in next and in common.
-func (f functions) successors(dir, next string) []string {
-	same := next + strings.TrimPrefix(dir, moduleOf(dir))
-	if f[same] != nil {
-		return []string{same}
+// successors returns the directories that have the files of a package in the chapter next. If there
+// is none, the package may have moved. Then it returns all packages of that name in next and in common.
+func (f functions) successors(dir, next string, moves step.Moves) []string {
+	var followed []string
+	for file := range f[dir] {
+		_, inChapter, _ := strings.Cut(path.Join(dir, file), "/")
+		moved, _ := moves.Follow(inChapter)
+		if successor := path.Join(next, path.Dir(moved)); f[successor] != nil {
+			followed = append(followed, successor)
+		}
+	}
+	if len(followed) > 0 {
+		return followed
 	}
 
 	var moved []string

@@ -1,8 +1,11 @@
 package docs
 
 import (
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -32,6 +35,31 @@ func TestParts(t *testing.T) {
 				assert.True(t, slices.ContainsFunc(part.Files, func(f step.File) bool { return f.Named(name) }),
 					"%s → %s: the step changes nothing in %s, which %s names for the part %s", s.From, s.To, name, step.PartsFile, part.Name)
 			}
+		}
+	}
+}
+
+// TestMoves checks that chapterdiff's list of moves names only paths that exist, and has each move
+// that git finds. Without the entry, port would not find the file.
+func TestMoves(t *testing.T) {
+	const from, to = "v11", "v12"
+	watch(t, from, to, path.Dir(step.MovesFile))
+	moves, err := step.MovesBetween(repository, from, to)
+	require.NoError(t, err)
+
+	for _, move := range moves {
+		for _, name := range []string{path.Join(from, move.From), path.Join(to, move.To)} {
+			_, err := os.Stat(filepath.Join(repository, name))
+			assert.NoError(t, err, "%s names %s", step.MovesFile, name)
+		}
+	}
+
+	s, err := step.Between(t.Context(), repository, from, to)
+	require.NoError(t, err)
+	for _, f := range s.Files() {
+		if f.Moved() {
+			listed, _ := moves.Follow(strings.TrimPrefix(f.Old, from+"/"))
+			assert.Equal(t, f.New, path.Join(to, listed), "%s lacks the move of %s", step.MovesFile, f.Old)
 		}
 	}
 }
