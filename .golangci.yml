@@ -66,29 +66,105 @@ linters:
             - pkg: gostore/tools
               desc: a chapter imports it in _test.go files only
         # What maintenance and the S3 API both need is in package buckets, which must not lead back to the API.
-        maintenance:
-          files:
-            - "${base-path}/v1[012]/**.go"
-            - "!${base-path}/v1[01]/apiservice/*.go"
-            - "!${base-path}/v12/apiservice/app/*.go"
+        s3:
+          files: ["${base-path}/v1[01]/**.go", "!${base-path}/v1[01]/apiservice/*.go"]
           deny:
             - pkg: gostore/chapter10/apiservice/s3
               desc: only the API service's package main imports it; use package buckets
             - pkg: gostore/chapter11/apiservice/s3
               desc: only the API service's package main imports it; use package buckets
-            - pkg: gostore/chapter12/apiservice/s3
-              desc: only the API service's package app imports it; use package buckets
-        # Maintenance uses packages of the API service, never the other way round. The other packages of the chapter
-        # are listed too, because the API service imports them.
+        # The layers of chapter 12, from the bottom: see v12/README.md. Each imports only itself and those before
+        # it, so there is no circle. Their tests may import the layers above, and the programs.
+        internal:
+          list-mode: lax
+          files: ["${base-path}/v12/internal/**", "!$test"]
+          allow: [&internal gostore/chapter12/internal]
+          deny: &layers
+            - pkg: gostore/chapter12
+              desc: a directory imports only the layers below it, and never another program; see v12/README.md
+        format:
+          list-mode: lax
+          files: ["${base-path}/v12/format/**", "!$test"]
+          allow: [*internal, &format gostore/chapter12/format]
+          deny: *layers
+        rs:
+          list-mode: lax
+          files: ["${base-path}/v12/rs/**", "!$test"]
+          allow: [*internal, *format, &rs gostore/chapter12/rs]
+          deny: *layers
+        lock:
+          list-mode: lax
+          files: ["${base-path}/v12/lock/**", "!$test"]
+          allow: [*internal, *format, &lock gostore/chapter12/lock]
+          deny: *layers
+        es:
+          list-mode: lax
+          files: ["${base-path}/v12/es/**", "!$test"]
+          allow: [*internal, *format, *rs, *lock, &es gostore/chapter12/es]
+          deny: *layers
+        cluster:
+          list-mode: lax
+          files: ["${base-path}/v12/cluster/**", "!$test"]
+          allow: [*internal, *format, *rs, *lock, *es, &cluster gostore/chapter12/cluster]
+          deny: *layers
+        tenants:
+          list-mode: lax
+          files: ["${base-path}/v12/tenants/**", "!$test"]
+          allow: [*internal, *format, *rs, *lock, *es, *cluster, &tenants gostore/chapter12/tenants]
+          deny: *layers
+        blobs:
+          list-mode: lax
+          files: ["${base-path}/v12/blobs/**", "!$test"]
+          allow: [*internal, *format, *rs, *lock, *es, *cluster, *tenants, &blobs gostore/chapter12/blobs]
+          deny: *layers
+        journal:
+          list-mode: lax
+          files: ["${base-path}/v12/journal/**", "!$test"]
+          allow: [*internal, *format, *rs, *lock, *es, *cluster, *tenants, *blobs, &journal gostore/chapter12/journal]
+          deny: *layers
+        health:
+          list-mode: lax
+          files: ["${base-path}/v12/health/**", "!$test"]
+          allow: [*internal, *format, *rs, *lock, *es, *cluster, *tenants, *blobs, *journal, &health gostore/chapter12/health]
+          deny: *layers
+        # The programs import the layers, but not each other. That holds for their tests too.
         apiservice:
+          list-mode: lax
+          files: ["${base-path}/v12/apiservice/**"]
+          allow: [*internal, *format, *rs, *lock, *es, *cluster, *tenants, *blobs, *journal, *health, gostore/chapter12/apiservice]
+          deny: *layers
+        dataservice:
+          list-mode: lax
+          files: ["${base-path}/v12/dataservice/**"]
+          allow: [*internal, *format, *rs, *lock, *es, *cluster, *tenants, *blobs, *journal, *health, gostore/chapter12/dataservice]
+          deny: *layers
+        maintenance:
+          list-mode: lax
+          files: ["${base-path}/v12/maintenance/**"]
+          allow: [*internal, *format, *rs, *lock, *es, *cluster, *tenants, *blobs, *journal, *health, gostore/chapter12/maintenance]
+          deny: *layers
+        admin:
+          list-mode: lax
+          files: ["${base-path}/v12/admin/**"]
+          allow: [*internal, *format, *rs, *lock, *es, *cluster, *tenants, *blobs, *journal, *health, gostore/chapter12/admin]
+          deny: *layers
+        # A new directory can import nothing of the chapter until it has a rule above, and nothing can import it.
+        unknown:
           files:
-            - "${base-path}/v12/**.go"
-            - "!${base-path}/v12/maintenance/**.go"
-            - "!${base-path}/v12/admin/**.go"
+            - "${base-path}/v12/**"
+            - "!${base-path}/v12/{internal,format,rs,lock,es,cluster,tenants,blobs,journal,health}/**"
+            - "!${base-path}/v12/{apiservice,dataservice,maintenance,admin}/**"
             - "!${base-path}/v12/chapter_test.go"
           deny:
-            - pkg: gostore/chapter12/maintenance
-              desc: only maintenance and admin import it
+            - pkg: gostore/chapter12
+              desc: this directory is neither a layer nor a program; give it a rule in .golangci.yml
+        app:
+          files: [$all, "!${base-path}/v12/*/main.go", "!${base-path}/v12/chapter_test.go"]
+          deny:
+            - {pkg: gostore/chapter12/apiservice/app$, desc: &app only what starts a program or a whole store imports it}
+            - {pkg: gostore/chapter12/dataservice/app$, desc: *app}
+            - {pkg: gostore/chapter12/maintenance/app$, desc: *app}
+            - {pkg: gostore/chapter12/admin/app$, desc: *app}
         # A chapter stands alone: it has its own copy of what it took from the one before.
         chapter1:
           list-mode: lax
