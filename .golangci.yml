@@ -148,6 +148,19 @@ linters:
           files: ["${base-path}/v12/admin/**"]
           allow: [*internal, *format, *rs, *lock, *es, *cluster, *tenants, *blobs, *journal, *health, gostore/chapter12/admin]
           deny: *layers
+        # A body goes from a protocol to package objects, and from there to blobs.
+        protocols:
+          files: ["${base-path}/v12/**", "!${base-path}/v12/apiservice/app/*.go"]
+          deny:
+            - {pkg: gostore/chapter12/apiservice/s3, desc: &protocol only the API service's package app imports a protocol}
+            - {pkg: gostore/chapter12/apiservice/native, desc: *protocol}
+            - {pkg: gostore/chapter12/apiservice/tus, desc: *protocol}
+        bodies:
+          files: ["${base-path}/v12/apiservice/{s3,native,tus,protocol}/**", "!$test"]
+          deny:
+            - {pkg: gostore/chapter12/blobs$, desc: &bytes a protocol stores and reads bytes through package objects}
+            - {pkg: gostore/chapter12/blobs/erasure, desc: *bytes}
+            - {pkg: gostore/chapter12/blobs/objectstream, desc: *bytes}
         # A new directory can import nothing of the chapter until it has a rule above, and nothing can import it.
         unknown:
           files:
