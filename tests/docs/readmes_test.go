@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"gostore/tools/chapterdiff/step"
 )
 
 // TestPackagesAreListed checks that the READMEs of common, tests and tools list every package below
@@ -38,6 +40,32 @@ func TestProgramsAreListedApart(t *testing.T) {
 
 	for dir, isProgram := range packagesBelow(t, "tools") {
 		assert.Equal(t, isProgram, listed[dir], "whether %s lists %s as a program", readme.Path, dir)
+	}
+}
+
+// TestLayoutIsShown checks that the table in chapter 12's README links to every directory at the top,
+// and to every package.
+func TestLayoutIsShown(t *testing.T) {
+	const chapter = "v12"
+	files, err := step.List(t.Context(), filepath.Join(repository, chapter))
+	require.NoError(t, err)
+	watch(t, chapter)
+
+	dirs := packagesBelow(t, chapter)
+	delete(dirs, ".")
+	for _, file := range files {
+		if top, _, isBelow := strings.Cut(file, "/"); isBelow {
+			dirs[top] = true
+		}
+	}
+
+	for _, name := range []string{"README.md", "README.zh.md"} {
+		readme := page(t, path.Join(chapter, name))
+		rows := regexp.MustCompile(`(?m)^\|.*`).FindAllString(string(readme.source), -1)
+		table := strings.Join(rows, "\n")
+		for dir := range dirs {
+			assert.True(t, strings.Contains(table, "]("+dir+")"), "the table in %s lacks %s", readme.Path, dir)
+		}
 	}
 }
 
