@@ -40,7 +40,7 @@ func laterFormatIsRefused(t *testing.T, s *suite.Store) {
 	j.addToMeta(laterFormat)
 	suite.AwaitLine(t, active.LogFile(), "error: the store has the format of a later release")
 	for _, url := range []string{j.API[0], j.API[1], standby.URL()} {
-		j.awaitRefusal(url+"/healthz", upgradeAdvice)
+		j.awaitAdvice(url+"/healthz", upgradeAdvice)
 	}
 	writes := j.countWrites()
 
@@ -211,7 +211,7 @@ func (j journaled) requireTooNew(text string) {
 	require.NotRegexp(j.t, `admin recover|--accept|account reset`, text)
 }
 
-func (j journaled) awaitRefusal(url, advice string) {
+func (j journaled) awaitAdvice(url, advice string) {
 	j.t.Helper()
 	suite.Eventually(j.t, suite.MaintenanceTimeout, func() error {
 		got, err := j.Do(j.t.Context(), http.MethodGet, url, nil)

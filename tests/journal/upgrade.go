@@ -34,7 +34,7 @@ func storeWaitsForUpgrade(t *testing.T, s *suite.Store) {
 	require.NoError(t, j.Cluster.API[0].Resume())
 	require.NoError(t, maintenance.Resume())
 	for _, url := range []string{j.API[0], j.API[1], maintenance.URL()} {
-		j.awaitRefusal(url+"/healthz", upgradeStep)
+		j.awaitAdvice(url+"/healthz", upgradeStep)
 	}
 	suite.AwaitLine(t, j.Cluster.API[0].LogFile(), "gostore-admin upgrade")
 
@@ -105,14 +105,6 @@ func snapshotFromBeforeUpgrade(t *testing.T, s *suite.Store) {
 		require.EqualValues(t, 3, j.meta("@")["format"], flag)
 		j.RequireWorks(t, "name", body)
 	}
-}
-
-// admin runs a command that must succeed, and returns all that it prints.
-func (j journaled) admin(args ...string) string {
-	j.t.Helper()
-	out, err := j.Cluster.Admin(j.t.Context(), args...).CombinedOutput()
-	require.NoError(j.t, err, "%s: %s", args, out)
-	return string(out)
 }
 
 func (j journaled) requireAdminFails(reason string, args ...string) {

@@ -31,7 +31,7 @@ type tombstone struct {
 	RemovedBlobs []Blob `json:"removedBlobs,omitempty"`
 	RemovedAt    int64  `json:"removedAt,omitempty"` // milliseconds since 1970
 
-	// RemovedPieces is the length of RemovedBlobs. Chapter 12 needs it before it reads the list.
+	// RemovedPieces is the length of RemovedBlobs. It is needed before the list is read.
 	RemovedPieces int `json:"removedPieces,omitempty"`
 
 	// RemovedName is the name of the object, if the ID has only a short form of it.

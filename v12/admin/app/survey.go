@@ -61,7 +61,7 @@ func (r *rewinding) survey(ctx context.Context) (survey, error) {
 		}
 	}
 	if report.KeepVersions == nil && found.hasChanges {
-		found.removals = append(found.removals, "maintenance is older than 1.3 or has never run, "+
+		found.removals = append(found.removals, "maintenance of this release has never run, "+
 			"so it may have KEEP_VERSIONS, which would remove hidden versions at its next pass")
 	}
 	return found, nil

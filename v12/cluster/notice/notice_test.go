@@ -122,9 +122,8 @@ func TestWrongClock(t *testing.T) {
 	})
 }
 
-// TestMessagesOfRelease12 fails if programs of release 1.2 and of this one no longer understand each
-// other's notices.
-func TestMessagesOfRelease12(t *testing.T) {
+// TestMessages fails if the notices change their form, which needs a new format number.
+func TestMessages(t *testing.T) {
 	const (
 		warning = `the certificate "CN=ca" in TLS_CA expires at 2000-01-01T00:00:00Z`
 

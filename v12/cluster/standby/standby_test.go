@@ -334,29 +334,6 @@ func TestFlakyNetworkCausesNoHandover(t *testing.T) {
 	})
 }
 
-// TestHandoverToFirstRelease plays a standby of release 1.0, which knows only two fields.
-func TestHandoverToFirstRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := start(t, &index{}, "a")
-		a.lacksDisks.Store(true)
-		old := &program{index: a.index}
-
-		var before, after struct{ Holder, Renewal string }
-		time.Sleep(time.Second)
-		require.NoError(t, old.Load(t.Context(), &before))
-		time.Sleep(expiry)
-		require.NoError(t, old.Load(t.Context(), &after))
-		require.Equal(t, before, after, "release 1.0 sees a renewal")
-
-		for renewal := range 30 {
-			a.index.replace(fmt.Appendf(nil, `{"holder":"old","renewal":"%d"}`, renewal))
-			time.Sleep(2 * interval)
-			require.False(t, a.isActive.Load())
-			a.lacksDisks.Store(false)
-		}
-	})
-}
-
 // TestRenewalIsOneWrite fails if the holder or the standby of an idle store keeps asking the data
 // services, or if the holder reads the lease before each write.
 func TestRenewalIsOneWrite(t *testing.T) {

@@ -81,8 +81,8 @@ func TestHungSelfCheck(t *testing.T) {
 	})
 }
 
-// TestRefreshWaitsOnlyIfUseful fails if a report waits for an API service of release 1.2, which
-// checks itself every second, or for one that has stopped.
+// TestRefreshWaitsOnlyIfUseful fails if a report waits for an API service that has just checked
+// itself, or for one that has stopped.
 func TestRefreshWaitsOnlyIfUseful(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		monitor := NewMonitor(&fakeBroker{})

@@ -41,7 +41,7 @@ func OpenSteadyClock(root string, dir *files.Dir, log *slog.Logger) *SteadyClock
 
 	var err error
 	c.steady, err = readSteady(c.path)
-	if err != nil { // the disk is new, or from release 1.x, or the file is damaged
+	if err != nil { // the disk has no such file yet, or it is damaged
 		c.steady = clock.Steady{Time: lastUse(root)}
 	}
 

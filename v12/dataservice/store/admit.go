@@ -13,10 +13,10 @@ import (
 )
 
 // admitShard checks a new file before it is stored. That protects the store from an API service
-// that has a bug or belongs to another chapter. The caller holds the lock of the name.
+// that has a bug. The caller holds the lock of the name.
 //
-// The error is a 400 if newFile lacks the header of the shard called name, in this chapter's
-// format. It is a 409 if an intact shard of that name states another size for the blob, because one
+// The error is a 400 if newFile lacks the header of the shard called name, in our version
+// of the file. It is a 409 if an intact shard of that name states another size for the blob, because one
 // hash has only one size. It is a 503 if the disk cannot read newFile.
 func (s *Store) admitShard(name string, newFile io.ReaderAt) error {
 	blob, _, err := verifyHeader(newFile, name) // _ is the shard's number

@@ -54,7 +54,7 @@ type Store struct {
 
 // Open returns the store in dir. It leaves the index empty: call Refresh for each partition.
 //
-// The error wraps rs.ErrVersion if the directory has shards in another chapter's format.
+// The error wraps rs.ErrVersion if the directory has shard files of another version.
 // Otherwise Open moves each shard into its partition, a subdirectory, unless it is already there.
 // A shard is not removed for at least age after it was stored or leased (reserved for a new
 // reference to it).

@@ -15,7 +15,7 @@ import (
 // file has one. But a disk may have only damaged files, or huge directories that are empty now.
 const versionSearchTime = 3 * time.Second
 
-// checkVersionIn fails if the first intact header in the partitions is of another chapter.
+// checkVersionIn fails if the first intact header in the partitions has another version.
 // After limit it stops looking, but it always tries the first file or empty partition.
 func (s *Store) checkVersionIn(partitions []string, limit time.Duration) error {
 	start := time.Now()
@@ -47,7 +47,7 @@ func (s *Store) checkVersionIn(partitions []string, limit time.Duration) error {
 }
 
 // newVersionCheck returns a function to call with the name of each file. The function fails for a
-// shard of another chapter. Once it has seen a shard of this chapter, it reads no more files.
+// shard of another version. Once it has seen one of ours, it reads no more files.
 func (s *Store) newVersionCheck() func(name string) error {
 	confirmed := false
 
@@ -65,8 +65,8 @@ func (s *Store) newVersionCheck() func(name string) error {
 	}
 }
 
-// hasOurVersion reports whether a file is a shard in this chapter's format. The error wraps
-// rs.ErrVersion if a chapter with another format wrote it.
+// hasOurVersion reports whether a file is a shard file of our version. The error wraps
+// rs.ErrVersion if it has another one.
 func (s *Store) hasOurVersion(name string) (bool, error) {
 	file, _, err := s.dir.Open(name) // _ is the size
 	if err != nil {

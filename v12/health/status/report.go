@@ -51,7 +51,7 @@ type Report struct {
 	OrphansRemoved  int64     `json:"orphansRemoved"`
 	BytesFreed      int64     `json:"bytesFreed"`
 
-	// KeepVersions is the setting KEEP_VERSIONS, or 0 if it is not set. It is nil in a report that release 1.2 has saved.
+	// KeepVersions is the setting KEEP_VERSIONS, or 0 if it is not set. A saved report may lack it.
 	KeepVersions *int64 `json:"keepVersions"`
 
 	// OrphansCounted is the start of the last count that has found shards which nothing refers to.

@@ -106,8 +106,7 @@ func (c *Collector) findOrphans(ctx context.Context, queue *removalQueue) (candi
 //
 // Correctness does not depend on anything else. A data service compares only times from its own
 // clock. A collector may be frozen for a day, and several may run concurrently. Data services
-// forget leases when they stop, so a start counts as a lease on every shard. All API services must
-// run chapter 8 or later, because earlier ones lease nothing.
+// forget leases when they stop, so a start counts as a lease on every shard.
 
 // removeBatch removes the blobs of a batch that are still orphans. If it cannot be sure which those
 // are, it returns an error and removes nothing. Other errors wrap errGarbageRemains.
