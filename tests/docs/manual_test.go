@@ -41,7 +41,7 @@ func TestManual(t *testing.T) {
 	m.task(t, "Follow one request", 0)
 	m.task(t, "Reboot a machine", 0, 1)
 	m.task(t, "Upgrade", 0)
-	m.task(t, "Enable object lock", 0)
+	m.raiseFormat(t)
 	m.extendLocks(t)
 	m.reinstall(t)
 
@@ -80,6 +80,19 @@ func (m *machine) install(t *testing.T) {
 	m.sh(t, "for disk in /srv/gostore/700{1,2,3,4}; do mkdir $disk && mount -t tmpfs none $disk; done")
 	m.do(t, installing, "Start", 0, 1)
 	m.do(t, operating, "Is it healthy", 0)
+}
+
+// raiseFormat gives the stopped store an earlier format, and follows the manual. So the later tasks have an upgraded
+// index, which refuses a write by hand unless it skips the pipeline.
+func (m *machine) raiseFormat(t *testing.T) {
+	m.do(t, operating, "Upgrade", 1)
+	m.sh(t, `. /etc/gostore/store.env
+		curl -fsS "$ES_SERVER/metadata" | jq '{_meta: {store: .[].mappings._meta.store, format: 2}}' |
+		curl -fsS -o /dev/null -X PUT "$ES_SERVER/metadata/_mapping" --json @-`)
+	m.do(t, operating, "Upgrade", 2)
+
+	m.sh(t, "systemctl start gostore-data@{8,9}00{1,2,3}")
+	m.task(t, "Upgrade", 3)
 }
 
 // extendLocks starts the timer of docs/backups.md. Its service must lock a version, and fail once a thief has ended
@@ -163,7 +176,7 @@ func (m *machine) loseSealingKey(t *testing.T) {
 // damageQuotas writes a list of quotas that cannot be read, and follows the manual.
 func (m *machine) damageQuotas(t *testing.T) {
 	m.sh(t, `. /etc/gostore/store.env
-		curl -fsS -o /dev/null -X PUT "$ES_SERVER/metadata/_doc/quotas" --json '{"limits":7}'
+		curl -fsS -o /dev/null -X PUT "$ES_SERVER/metadata/_doc/quotas?pipeline=_none" --json '{"limits":7}'
 		until gostore-admin status | grep -q 'document "quotas" is damaged'; do sleep 0.5; done`)
 	m.task(t, "A bucket reaches its quota", 0)
 }
@@ -315,7 +328,7 @@ func (m *machine) run(t *testing.T, step console.Step) {
 	command, err := m.names.Fill(step.Command)
 	require.NoError(t, err)
 	// The page shows only one line of these.
-	isCut := strings.HasPrefix(command, "gostore-admin recover") || strings.HasPrefix(command, "gostore-admin enable")
+	isCut := strings.HasPrefix(command, "gostore-admin recover") || command == "gostore-admin upgrade"
 	if command == "gostore-admin status" || strings.HasPrefix(command, "gostore-admin ok-to-stop ") {
 		// The answer is no while maintenance counts, so ask again, as an operator would.
 		command = fmt.Sprintf("until %s >answer 2>/dev/null; do sleep 0.5; done; cat answer", command)
