@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,55 +20,111 @@ import (
 	"gostore/tools/cluster"
 )
 
-// storesOfReleases fails if this code cannot take over a store that a release wrote.
+// storesOfReleases fails if this code cannot recover a store of a release from its disks alone.
 func storesOfReleases(t *testing.T, s *suite.Store) {
-	archives, err := filepath.Glob(filepath.Join(testdata, "*", "disks.zip"))
-	require.NoError(t, err)
-	require.NotEmpty(t, archives)
-
-	for _, archive := range archives {
-		saved := filepath.Dir(archive)
-		t.Log("the store of release", filepath.Base(saved))
+	for _, saved := range savedWith(t, "disks.zip") {
+		t.Log("the store", filepath.Base(saved))
 		takeOver(t, s, saved)
 	}
 }
 
-// takeOver runs a copy of the store in the directory saved.
-func takeOver(t *testing.T, parent *suite.Store, saved string) {
-	var exchanges []exchange
-	var settings facts
-	readJSON(t, filepath.Join(saved, "responses.json"), &exchanges)
-	readJSON(t, filepath.Join(saved, "settings.json"), &settings)
+// savedWith returns the directories of the saved stores that have a file.
+func savedWith(t *testing.T, file string) []string {
+	paths, err := filepath.Glob(filepath.Join(testdata, "*", file))
+	require.NoError(t, err)
+	require.NotEmpty(t, paths)
 
+	var dirs []string
+	for _, path := range paths {
+		dirs = append(dirs, filepath.Dir(path))
+	}
+	return dirs
+}
+
+// release is what was noted about a saved store.
+type release struct {
+	exchanges []exchange
+	settings  facts
+	pending   // empty if the store was saved without its indices
+}
+
+func readRelease(t *testing.T, saved string) release {
+	var r release
+	readJSON(t, filepath.Join(saved, "responses.json"), &r.exchanges)
+	readJSON(t, filepath.Join(saved, "settings.json"), &r.settings)
+
+	path := filepath.Join(saved, "pending.json")
+	if _, err := os.Stat(path); err == nil {
+		readJSON(t, path, &r.pending)
+	}
+	return r
+}
+
+// takeOver runs a copy of the store in the directory saved, without its indices.
+func takeOver(t *testing.T, parent *suite.Store, saved string) {
+	r := readRelease(t, saved)
 	s := start(t, parent, unzip(t, filepath.Join(saved, "disks.zip")))
 	require.True(t, s.Cluster.StartedLost())
-	assert.Equal(t, settings, s.settings().limitedTo(settings))
 
 	s.staggerHeartbeats()
 	s.recover()
-	s.requireSameHomes()
-	s.replay(exchanges)
-	s.requireAdminFields()
+	s.requireAsSaved(r)
 
 	// In the end, reads need the repaired shards and the old ones, even if the encoder has changed.
 	s.replaceDisk(s.Cluster.Data[0])
-	s.storeAgain(exchanges)
+	s.storeAgain(r.exchanges)
+
+	// The collector understands which blobs the old documents need. The journal has no records of
+	// uploads, so nothing explains their blobs.
 	s.RestartMaintenance(t, "ORPHAN_AGE=1s")
-	s.RequireNoUnexpected(t) // the collector understands which blobs the old documents need
+	s.requireUnexpected(slices.Concat(r.Tus.Pieces, r.GivenUp))
+
 	require.NoError(t, s.Cluster.Maintenance.Stop())
 	s.Cluster.Data[4].Kill()
 	s.Cluster.Data[5].Kill()
-	s.replay(exchanges)
+	s.replay(r.exchanges)
 
 	require.NoError(t, s.Cluster.Resume(t.Context()))
-	s.continueWriting()
-	s.requireLocksAndQuota(exchanges)
+	s.continueWork(r)
+	s.remove()
+}
 
-	// The next store has the same index.
-	for _, p := range slices.Backward(s.Cluster.All()) { // the data services last
-		require.NoError(t, p.Stop())
+// requireAsSaved fails unless a store that has just been opened looks as it did in its release.
+func (s store) requireAsSaved(r release) {
+	s.requireSettings(r.settings)
+	s.requireSameHomes()
+	s.requireCurrentFormat()
+	s.replay(r.exchanges)
+	s.requireAdminFields()
+}
+
+// continueWork changes the store, so that the saved responses no longer apply.
+func (s store) continueWork(r release) {
+	if r.Multipart != (multipartUpload{}) {
+		s.finishMultipart(r.Multipart)
 	}
-	s.deleteMetadata()
+	if r.Rewind != (rewind{}) {
+		s.undoRewind(r.Rewind)
+	}
+
+	s.continueWriting()
+	s.requireLocksAndQuota(r.exchanges)
+}
+
+// removedSettings returns the saved settings that a release has removed. The changelog names each.
+func removedSettings() []string {
+	return []string{
+		"maintenance ACCEPT_ROLLBACK", // 2.0
+	}
+}
+
+// requireSettings fails if a saved setting or flag is gone, or has another default.
+func (s store) requireSettings(saved facts) {
+	kept := maps.Clone(saved)
+	for _, name := range removedSettings() {
+		delete(kept, name)
+	}
+	assert.Equal(s.t, kept, s.settings().limitedTo(kept))
 }
 
 // staggerHeartbeats lets one simulated data service send its heartbeats at other times than the rest,

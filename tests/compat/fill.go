@@ -2,7 +2,6 @@ package compat
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +14,8 @@ import (
 )
 
 const (
-	twoPieces = 8<<20 + 1000 // bytes
+	pieceSize = 8 << 20 // bytes
+	twoPieces = pieceSize + 1000
 
 	tags = `<Tagging><TagSet><Tag><Key>color</Key><Value>blue</Value></Tag></TagSet></Tagging>`
 
@@ -146,8 +146,7 @@ func (s store) addNative() {
 	body := repetitive(twoPieces)
 	begun := s.must("POST /objects/resumed", nil,
 		"Tus-Resumable", "1.0.0", "Upload-Length", strconv.Itoa(len(body)), "Upload-Metadata", "color Ymx1ZQ==")
-	s.must("PATCH "+begun.Header.Get("Location"), body,
-		"Tus-Resumable", "1.0.0", "Upload-Offset", "0", "Content-Type", "application/offset+octet-stream")
+	s.patch(begun.Header.Get("Location"), 0, body)
 }
 
 // addObjects stores what S3 can store with one request. Most objects share one blob.
@@ -183,13 +182,9 @@ func (s store) addObjects() {
 // addMultipart stores uploads with and without checksums, a copy, and an aborted and an open upload.
 func (s store) addMultipart() {
 	upload := s.beginUpload("/plain/parts", "X-Amz-Checksum-Algorithm", "SHA256")
-	var parts strings.Builder
-	for i, body := range [][]byte{repetitive(5 << 20), suite.NewText(1000)} {
-		got := s.must(fmt.Sprintf("PUT %s&partNumber=%d", upload, i+1), body, "X-Amz-Checksum-Sha256", digest(body))
-		fmt.Fprintf(&parts, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag>", i+1, got.Header.Get("ETag"))
-		fmt.Fprintf(&parts, "<ChecksumSHA256>%s</ChecksumSHA256></Part>", digest(body))
-	}
-	s.complete(upload, parts.String())
+	first := s.putPart(upload, 1, repetitive(5<<20))
+	second := s.putPart(upload, 2, suite.NewText(1000))
+	s.complete(upload, first+second)
 	s.must("PUT /plain/copy-of-parts", nil, "X-Amz-Copy-Source", "plain/parts")
 
 	upload = s.beginUpload("/plain/copied-part")

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,23 +16,43 @@ import (
 	"gostore/tests/suite"
 )
 
-// sampleStore writes a store with every kind of object. If SAVE_STORE names a release, the store
-// goes into testdata. Otherwise this only shows that the next release can still write one.
+// pending is what a release has left for a later one to go on with.
+type pending struct {
+	Tus       tusUpload       `json:"tus"`
+	Multipart multipartUpload `json:"multipart"`
+	GivenUp   []string        `json:"givenUp,omitempty"` // hashes, in hexadecimal
+	Rewind    rewind          `json:"rewind,omitzero"`
+}
+
+// sampleStore writes a store with every kind of object, and shows that a copy of it opens. If
+// SAVE_STORE names a release, the store goes into testdata.
 func sampleStore(t *testing.T, parent *suite.Store) {
 	disks := t.TempDir()
 	saved := t.TempDir()
 
-	s := start(t, parent, disks, longCompliance)
+	elasticsearch, setFault := parent.Gates.HTTP(t, parent.Servers.URLs().Elasticsearch)
+	s := start(t, parent, disks, longCompliance, "ES_SERVER="+elasticsearch)
 	s.awaitHealthy()
 	s.fill()
 	s.requireDocumentFields()
-	writeJSON(t, filepath.Join(saved, "responses.json"), s.record())
+	s.runPass()
+
+	left := pending{Tus: s.beginTus(), Multipart: s.beginMultipart()}
+	left.Rewind = s.addRewound()
+	left.GivenUp = s.addGivenUp(setFault)
+
+	writeJSON(t, filepath.Join(saved, "pending.json"), left)
+	writeJSON(t, filepath.Join(saved, "responses.json"), s.record(left))
 	writeJSON(t, filepath.Join(saved, "settings.json"), s.settings())
 
 	s.AwaitJournal(t)
 	s.awaitHealthy()
-	require.NoError(t, s.Cluster.Maintenance.Stop())
+	s.stop()
 	s.zipDisks(filepath.Join(saved, "disks.zip"))
+	writeJSON(t, filepath.Join(saved, "indices.json"), s.readIndices())
+
+	s.deleteMetadata()
+	upgrade(t, parent, saved)
 
 	if release := os.Getenv("SAVE_STORE"); release != "" {
 		require.False(t, s.IsSimulated(), "add -processes: a simulated store has times in the future")
@@ -42,14 +63,31 @@ func sampleStore(t *testing.T, parent *suite.Store) {
 	}
 }
 
+// runPass restarts maintenance, and waits for its first pass. That leaves the documents of a store
+// that has been in use, such as the released records of uploads.
+func (s store) runPass() {
+	require.NoError(s.t, s.Cluster.Maintenance.Stop())
+	require.NoError(s.t, s.Cluster.Maintenance.Start())
+
+	s.AwaitMaintenance(s.t, func(m suite.Maintenance) error {
+		if m.Passes == 0 {
+			return errors.New("the first pass has not ended")
+		}
+		return nil
+	})
+}
+
 // record reads everything in the store.
-func (s store) record() []exchange {
+func (s store) record(left pending) []exchange {
 	requests := s.specialReads()
 	for _, bucket := range buckets() {
 		requests = append(requests, s.readsOf(bucket)...)
 	}
 	requests = append(requests, s.readsOf("locked")...)
 	requests = append(requests, s.lockRequests()...)
+	requests = append(requests, s.readsOf("rewound")...)
+	requests = append(requests, rewoundReads()...)
+	requests = append(requests, get(owner, "/unfinished?uploads"), get(owner, left.Multipart.Path))
 
 	var exchanges []exchange
 	for _, r := range requests {
@@ -85,7 +123,6 @@ func get(account, path string, header ...string) request {
 func (s store) zipDisks(path string) {
 	dir := s.t.TempDir()
 	for _, p := range s.Cluster.Data {
-		require.NoError(s.t, p.Stop())
 		require.NoError(s.t, os.CopyFS(filepath.Join(dir, filepath.Base(p.Root)), os.DirFS(p.Root)))
 	}
 

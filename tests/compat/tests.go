@@ -1,18 +1,26 @@
-// Package compat tests what docs/format.md promises for all releases 1.x. Each directory in testdata
-// is a small store that a release wrote:
+// Package compat tests that what a release has stored opens, whole, in every later one. Each
+// directory in testdata is a small store that a release wrote:
 //
-//	disks.zip       the six STORE_ROOTs, with the journal, but without Elasticsearch
+//	disks.zip       the six STORE_ROOTs, with the journal
+//	indices.json    its indices in Elasticsearch, with their mappings, aliases and documents
 //	responses.json  requests that read everything or are refused, and how that release responded
 //	settings.json   the settings and flags of its services, with their defaults
+//	pending.json    its unfinished uploads, the blobs that it has given up, and the times of a rewind
+//
+// StoresOfReleases recovers each store from its disks alone. StoresAreUpgraded loads the indices too,
+// and runs "admin upgrade". The directories 1.0 and 1.2 have neither indices.json nor pending.json.
 //
 // Never change these files: if a test fails, the code has broken a promise. If a release stores
 // something new, add that to fill.go, and save a store of that release beside the others:
 //
-//	SAVE_STORE=1.3 go test ./v12 -run TestChapter/SampleStore -processes
+//	SAVE_STORE=2.0 go test ./v12 -run TestChapter/SampleStore -processes
 package compat
 
 import (
+	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
@@ -37,6 +45,7 @@ func Tests() []suite.Test {
 
 	return suite.Since(12, []suite.Test{
 		{Name: "StoresOfReleases", Run: storesOfReleases, Needs: needs},
+		{Name: "StoresAreUpgraded", Run: storesAreUpgraded, Needs: needs},
 		{Name: "SampleStore", Run: sampleStore, Needs: needs},
 	})
 }
@@ -47,7 +56,7 @@ type store struct {
 	t *testing.T
 }
 
-// start runs a store on the disks in dir until the end of the test. Elasticsearch has no metadata.
+// start runs a store on the disks in dir until the end of the test.
 func start(t *testing.T, s *suite.Store, dir string, settings ...string) store {
 	t.Cleanup(store{s, t}.deleteMetadata)
 
@@ -66,6 +75,19 @@ func start(t *testing.T, s *suite.Store, dir string, settings ...string) store {
 		}
 	})
 	return store{started, t}
+}
+
+// stop stops all services, the data services last.
+func (s store) stop() {
+	for _, p := range slices.Backward(s.Cluster.All()) {
+		require.NoError(s.t, p.Stop())
+	}
+}
+
+// remove makes way for the next store, whose index has the same name.
+func (s store) remove() {
+	s.stop()
+	s.deleteMetadata()
 }
 
 func (s store) deleteMetadata() {
