@@ -13,11 +13,11 @@ import (
 // statusListsChecks checks that status shows the age of all its evidence, and knows nothing while maintenance hangs.
 func statusListsChecks(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t)
-	await(t, s, yes(`^healthy\n`+spaceWarnings+`\nCHECK.*\n(\w+ +ok +\w+s .*\n){11}\n`), "status")
+	await(t, s, yes(`^healthy\n`+spaceWarnings+`\nCHECK.*\n(\w+ +ok +\w+s .*\n){10}\n`), "status")
 	s.RequireGauges(t, `check{check="disks"} 1`, `check{check="writes"} 1`)
 
 	require.NoError(t, s.Cluster.Maintenance.Freeze())
-	run(t, s, no(`no report.*\n\nCHECK.*\n(\w+ +unknown .*\n){11}$`), "status")
+	run(t, s, no(`no report.*\n\nCHECK.*\n(\w+ +unknown .*\n){10}$`), "status")
 
 	require.NoError(t, s.Cluster.Maintenance.Thaw())
 	await(t, s, yes("^healthy"), "status")

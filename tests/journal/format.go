@@ -61,8 +61,8 @@ func laterFormatIsRefused(t *testing.T, s *suite.Store) {
 	require.Equal(t, writes, j.countWrites())
 
 	j.addToMeta(ownFormat)
-	j.RequireWorks(t, "name", body)
 	j.restart(active)
+	j.RequireWorks(t, "name", body)
 	suite.AwaitHealthy(t, active, standby)
 
 	j.addToMeta(laterFormat)

@@ -73,6 +73,8 @@ func upgradeHearsOthers(t *testing.T, s *suite.Store) {
 		}
 		return nil
 	})
+	report := j.Send(t, http.MethodGet, j.Cluster.Maintenance.URL()+"/report", nil)
+	require.Contains(t, string(report.Body), `"state": "another release"`)
 
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 	j.addToMeta(earlierFormat)
@@ -97,13 +99,21 @@ func snapshotFromBeforeUpgrade(t *testing.T, s *suite.Store) {
 	require.NoError(t, j.Cluster.Maintenance.Stop())
 	j.addToMeta(earlierFormat)
 	restore := j.snapshot()
-	j.admin("upgrade")
+	require.Contains(t, j.admin("recover", "--undelete"), "no way back")
+	require.EqualValues(t, 3, j.meta("@")["format"])
 
+	asJSON := http.Header{"Content-Type": {"application/json"}}
 	for _, flag := range []string{"--accept-rollback", "--accept-loss"} {
 		restore()
+		j.awaitAdvice(j.API[0]+"/healthz", "gostore-admin recover")
 		require.Contains(t, j.admin("recover", flag), "no way back")
 		require.EqualValues(t, 3, j.meta("@")["format"], flag)
-		j.RequireWorks(t, "name", body)
+		for _, api := range j.API {
+			suite.Eventually(t, suite.MaintenanceTimeout, func() error { return j.TryGet(t.Context(), api, "name", body) })
+		}
+
+		write := j.SendWith(t, http.MethodPut, j.IndexURL()+"/_doc/name_9", asJSON, []byte("{}"))
+		require.Contains(t, string(write.Body), "upgraded", "an earlier release could write after %s", flag)
 	}
 }
 

@@ -97,6 +97,7 @@ func restThenBadIndex(t *testing.T, given *suite.Store) {
 	time.Sleep(noticeTime)
 	s.requireRefused("upgrade this machine")
 	s.setFormat(format)
+	require.NoError(t, s.Cluster.Resume(t.Context()))
 
 	s.rest()
 	s.elastic(http.MethodPut, "/_doc/counter", `{"counter":0}`)

@@ -42,7 +42,7 @@ func unreadPartitionServes(t *testing.T, s *Store) {
 	require.Equal(t, hexHash+".0", string(leased.Body))
 
 	listed := s.Send(t, http.MethodGet, p.URL()+"/maintenance/?after=0", nil)
-	require.Equal(t, http.StatusInternalServerError, listed.Status)
+	require.Contains(t, string(listed.Body), "unreadable ff\n")
 }
 
 // linkIntoPartition gives a data service a file as shard 0 of a made-up hash, which it returns.

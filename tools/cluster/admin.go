@@ -62,6 +62,7 @@ func (c *Cluster) awaitHealthyOrHelp(ctx context.Context, processes []*Process) 
 			complaint := fmt.Sprint(c.API[0].healthy(ctx))
 			if c.cfg.Upgrades && strings.Contains(complaint, `run "gostore-admin upgrade"`) {
 				upgradeErr = c.upgrade(ctx)
+				complaint = fmt.Sprint(upgradeErr) // it finds out if a recovery is needed instead
 			}
 
 			c.lost = c.cfg.MayBeLost && NeedsRecovery(complaint)
@@ -80,8 +81,12 @@ func (c *Cluster) awaitHealthyOrHelp(ctx context.Context, processes []*Process) 
 }
 
 func (c *Cluster) upgrade(ctx context.Context) error {
+	c.upgraded = true
 	if out, err := c.Admin(ctx, "upgrade").CombinedOutput(); err != nil {
 		return fmt.Errorf("gostore-admin upgrade: %w: %s", err, out)
 	}
 	return nil
 }
+
+// Upgraded reports whether Start has found a store of an earlier release. See Config.Upgrades.
+func (c *Cluster) Upgraded() bool { return c.upgraded }

@@ -89,14 +89,15 @@ type Cluster struct {
 	API, Data   []*Process // while AddData may run, use DataServices instead of Data
 	Maintenance *Process   // nil if none runs
 
-	cfg     Config
-	prefix  string      // of the cluster's exchanges and index
-	secure  *tls.Config // for clients of the services; nil for plain HTTP
-	runner  runner
-	leash   *leash          // nil in a simulation
-	network service.Network // for clients of the services
-	lost    bool            // see StartedLost
-	growing sync.Mutex      // guards Data
+	cfg      Config
+	prefix   string      // of the cluster's exchanges and index
+	secure   *tls.Config // for clients of the services; nil for plain HTTP
+	runner   runner
+	leash    *leash          // nil in a simulation
+	network  service.Network // for clients of the services
+	lost     bool            // see StartedLost
+	upgraded bool            // see Upgraded
+	growing  sync.Mutex      // guards Data
 }
 
 // Single reports whether a chapter is one program, without API and data services.

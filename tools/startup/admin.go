@@ -49,6 +49,10 @@ func scriptsNote(o options, c *cluster.Cluster, canDelete bool) string {
 		return locale.Say(
 			"The metadata is lost or outdated, so requests return 503. Recover it from the disks:\n  %s recover",
 			"元数据已丢失或过时，请求会返回 503。从磁盘恢复它：\n  %s recover", admin)
+	case c.Upgraded():
+		return locale.Say(
+			"The store has been upgraded. Earlier releases cannot use it any more. Ask how it is:\n  %s status",
+			"存储已经升级，更早的版本不能再使用它。查看存储的状态：\n  %s status", admin)
 	case canDelete:
 		return locale.Say(
 			"Ask how the store is, delete its metadata, and get it back:\n  %[1]s status\n  %s\n  %[1]s recover",

@@ -181,7 +181,7 @@ func TestRequestsAreMarkedAndCounted(t *testing.T) {
 	require.ErrorContains(t, err, "busy with x1", "Elasticsearch does not get the request ID")
 
 	setFault(func(*http.Request, string) (int, string) { return http.StatusCreated, "{}" })
-	require.NoError(t, client.CheckFormat(t.Context()))
+	require.Error(t, client.Ready(t.Context()), "the response describes no index")
 
 	recorder := httptest.NewRecorder()
 	stats.ServeHTTP(recorder, nil)

@@ -1,7 +1,6 @@
 package es
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -22,29 +21,13 @@ import (
 // program waits for the upgrade of an old store, but can never use a newer one.
 var (
 	ErrTooNew = unusableIndex("the store has the format of a later release: upgrade this machine")
-	ErrTooOld = httpd.Unavailable("the store has the format of an earlier release: stop the programs of " +
-		`that release, and run "gostore-admin upgrade": see "Upgrade" in docs/operations.md`)
+	ErrTooOld = httpd.Unavailable(`the store has the format of an earlier release: run "gostore-admin upgrade", ` +
+		`or "gostore-admin recover" if you have restored a snapshot: see "Upgrade" in docs/operations.md`)
 )
 
 // IsOtherFormat reports whether err is ErrTooNew or ErrTooOld.
 func IsOtherFormat(err error) bool {
 	return errors.Is(err, ErrTooNew) || errors.Is(err, ErrTooOld)
-}
-
-// CheckFormat returns ErrTooNew or ErrTooOld if the index has another format now.
-func (c *Client) CheckFormat(ctx context.Context) error {
-	return convertError("show the index "+c.index, c.checkFormat(ctx))
-}
-
-func (c *Client) checkFormat(ctx context.Context) error {
-	indices, err := c.describeIndices(ctx, c.index)
-	if elastic.IsNotFound(err) {
-		return nil // a write creates the index, recovers it, or fails by itself
-	}
-	if c.isTooOld(indices) {
-		return ErrTooOld
-	}
-	return err
 }
 
 // isTooOld reports whether the client must leave one of these indices of versions alone.
@@ -72,7 +55,15 @@ func (c *Client) admitRequest(r *http.Request) error {
 	if c.formatAge > 0 && seenAt != nil && !IsPast(seenAt.Add(c.formatAge)) {
 		return nil
 	}
-	return c.checkFormat(r.Context()) // the method that has sent the write converts the error
+
+	indices, err := c.describeIndices(r.Context(), c.index)
+	if elastic.IsNotFound(err) {
+		return nil // the write creates the index, recovers it, or fails by itself
+	}
+	if c.isTooOld(indices) {
+		return ErrTooOld
+	}
+	return err // the method that has sent the write converts it
 }
 
 // isRead reports whether a request to Elasticsearch changes neither a document nor an index.

@@ -58,7 +58,10 @@ func (ix Indices) createUnpublished(ctx context.Context, name string, meta Index
 	}
 
 	meta.Staging = true
-	return ix.client.createIndex(ctx, name, versionFields, meta, shards)
+	if err := ix.client.createIndex(ctx, name, versionFields, meta, shards); err != nil {
+		return err
+	}
+	return ix.client.addFence(ctx, name) // the index that it replaces may have had one
 }
 
 // checkNonePublished returns an error if the services use one of these indices, other than old.

@@ -4,8 +4,8 @@
 // older one would harm or drop, such as a new field in a document. The number is checked in three
 // places:
 //
-//   - The index has it. No program uses an index with another number, except "gostore-admin upgrade"
-//     and "gostore-admin recover", which raise a lower one.
+//   - The index has it. No program serves or changes an index with another number, except
+//     "gostore-admin upgrade" and "gostore-admin recover", which raise a lower one.
 //   - A data service sends it in each heartbeat, and gets no requests from programs with another one.
 //   - Each request to a data service carries it, and is refused if it is another one.
 //

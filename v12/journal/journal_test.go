@@ -445,6 +445,6 @@ func TestNamesForgeNothing(t *testing.T) {
 	require.Equal(t, s.changes, decoded.changes)
 	require.NotEqual(t, decoded.Salt, new(segment).next(time.Time{}).Salt)
 	_, err = decode([]byte(`{"format":4}`))
-	require.ErrorContains(t, err, "format 3")
+	require.ErrorContains(t, err, "format 4")
 	require.ErrorIs(t, err, es.ErrTooNew)
 }

@@ -157,14 +157,12 @@ func (r *Recovery) Run(ctx context.Context) error {
 	}
 	r.Index = staging.Indices().Name()
 
-	// Even long after an upgrade, the new index must keep earlier releases out.
-	if err := r.metadata.Indices().PrepareUpgrade(ctx); err != nil {
-		return err
-	}
-
 	// Until now the index was marked as staging, so that another recovery would delete it, and only
 	// one of the two could publish its index.
-	return staging.Indices().SetMeta(ctx, r.newMeta)
+	if err := staging.Indices().SetMeta(ctx, r.newMeta); err != nil {
+		return err
+	}
+	return r.metadata.Indices().PrepareUpgrade(ctx) // for the other indices
 }
 
 // replay writes the changes of all segments to the new index, oldest first. It returns the segments

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gostore/chapter12/es"
 	"gostore/chapter12/journal"
 )
 
@@ -96,6 +95,11 @@ func (r *recovery) run(cmd *cobra.Command, _ []string) error {
 	}
 
 	r.printSummary(found)
+	if !found.Needed && r.undelete && found.HasEarlierFormat() {
+		if err := r.raiseFormat(ctx, metadata); err != nil {
+			return err
+		}
+	}
 	if err := r.recoverIndex(ctx, found); err != nil {
 		return err
 	}
@@ -114,8 +118,8 @@ func (r *recovery) printSummary(found *journal.Recovery) {
 	switch {
 	case found.HasEarlierFormat() && found.Needed:
 		summary += "a recovery also upgrades the store. " + noWayBack + "\n"
-	case found.HasEarlierFormat():
-		summary += es.ErrTooOld.Error() + "\n"
+	case found.HasEarlierFormat() && !r.undelete:
+		summary += `the store has the format of an earlier release: run "gostore-admin upgrade"` + "\n"
 	}
 	_, _ = fmt.Fprint(r.stderr, summary) // the recovery can go on without it
 }

@@ -66,12 +66,8 @@ func (r *report) describeDataServices() []string {
 			domain = "-"
 		}
 
-		if service.State == "down" {
-			state := service.State
-			if slices.Contains(r.OtherReleases, address) {
-				state = "another release"
-			}
-			rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t-\t-\t-", domain, address, state))
+		if service.State == "down" || service.State == status.AnotherRelease {
+			rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t-\t-\t-", domain, address, service.State))
 			continue
 		}
 
@@ -96,7 +92,7 @@ func (r *report) describeWork() []string {
 		left := max(seconds(r.RepairSeconds+r.MoveSeconds), time.Second)
 		lines = append(lines, fmt.Sprintf("work\tblobs to repair or move: %d; time left: at least %v", r.Moving, left))
 	}
-	if r.Blocked != "" && len(r.OtherReleases) == 0 { // it would say that those are down
+	if r.Blocked != "" {
 		lines = append(lines, "blocked\t"+strings.ReplaceAll(r.Blocked, "; ", "\n\t"))
 	}
 	return lines

@@ -53,8 +53,16 @@ func (a *admin) upgrade(cmd *cobra.Command, _ []string) error {
 		return a.print(result, fmt.Sprintf("the store has format %d already", format.Current))
 	}
 
+	if err := a.raiseFormat(ctx, metadata); err != nil {
+		return err
+	}
+	return a.print(result, fmt.Sprintf("the store has format %d now: start its programs", format.Current))
+}
+
+// raiseFormat upgrades an index that needs no recovery.
+func (a *admin) raiseFormat(ctx context.Context, metadata *es.Client) error {
 	// This comes first, so that Ctrl-C still prevents it.
-	a.progress("upgrading the store from format %d to %d. %s", result.PreviousFormat, result.Format, noWayBack)
+	a.progress("upgrading the store to format %d. %s", format.Current, noWayBack)
 	if err := a.checkOthersStopped(ctx, metadata); err != nil {
 		return fmt.Errorf("nothing has been changed: %w", err)
 	}
@@ -62,7 +70,7 @@ func (a *admin) upgrade(cmd *cobra.Command, _ []string) error {
 	if err := metadata.Indices().Upgrade(ctx); err != nil {
 		return fmt.Errorf("%w: run this command again", err)
 	}
-	return a.print(result, fmt.Sprintf("the store has format %d now: start its programs", format.Current))
+	return nil
 }
 
 // openForUpgrade is like openMetadata, but the client also accepts an index of an earlier format.

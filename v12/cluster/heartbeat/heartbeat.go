@@ -172,7 +172,7 @@ func (m *Monitor) Live() ([]string, error) {
 		return live, err
 	}
 	if len(live) == 0 {
-		return nil, httpd.Unavailable("no data service is alive")
+		return nil, m.explainNoneAlive()
 	}
 	return live, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
+	"gostore/common/httpd"
 	"gostore/common/rabbitmq"
 )
 
@@ -75,6 +76,18 @@ func (m *Monitor) OtherReleases(store string) []string {
 	}
 	slices.Sort(addresses)
 	return addresses
+}
+
+// explainNoneAlive returns the error for an empty list of live data services.
+func (m *Monitor) explainNoneAlive() error {
+	m.mu.Lock()
+	store := m.joined.store
+	m.mu.Unlock()
+
+	if others := m.OtherReleases(store); len(others) > 0 {
+		return httpd.Unavailable("the data services run another release, such as %s: install this one there", others[0])
+	}
+	return httpd.Unavailable("no data service is alive")
 }
 
 // owner is the store that a data service has named in its last heartbeat.

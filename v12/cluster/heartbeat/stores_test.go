@@ -49,6 +49,7 @@ func TestLiveAfterRecovery(t *testing.T) {
 // TestOtherReleases fails if a data service with another format gets requests, or is not named.
 func TestOtherReleases(t *testing.T) {
 	withMonitor(t, func(t *testing.T, m *Monitor) {
+		m.noteStore("ours")
 		for _, beat := range []struct{ store, body string }{
 			{"ours", "current:1 10 A 1 rack 7 30 3"},
 			{"ours", "earlier:1 10 B 1 rack 7 30"},
@@ -68,5 +69,8 @@ func TestOtherReleases(t *testing.T) {
 
 		time.Sleep(lifetime + time.Second)
 		require.Empty(t, m.OtherReleases("ours"))
+
+		m.recordOwner(rabbitmq.Message{Store: "ours", Body: []byte("earlier:1 10 B 1 rack 7 30")})
+		require.ErrorContains(t, m.Ready(), "another release, such as earlier:1")
 	})
 }

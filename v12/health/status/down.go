@@ -1,7 +1,9 @@
 package status
 
 import (
+	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -72,4 +74,26 @@ func (r Report) Expected(deadAge time.Duration) map[string]*time.Time {
 		}
 	}
 	return expected
+}
+
+// AnotherRelease is the state of a data service with another format, in a report for an operator.
+const AnotherRelease = "another release"
+
+// NameOtherReleases prepares a report for an operator. To maintenance, a data service of another
+// release is down. But the operator would replace a disk that is down.
+func (r *Report) NameOtherReleases() {
+	r.DataServices = maps.Clone(r.DataServices)
+	obstacles := strings.Split(r.Blocked, "; ")
+
+	for _, address := range r.OtherReleases {
+		if entry, isKnown := r.DataServices[address]; isKnown {
+			entry.State = AnotherRelease
+			r.DataServices[address] = entry
+		}
+
+		obstacles = slices.DeleteFunc(obstacles, func(obstacle string) bool {
+			return strings.HasPrefix(obstacle, address+" ") || strings.HasPrefix(obstacle, address+":")
+		})
+	}
+	r.Blocked = strings.Join(obstacles, "; ")
 }

@@ -127,7 +127,7 @@ type Balance struct {
 
 // DataService describes one data service.
 type DataService struct {
-	State   string `json:"state"` // up, down, retiring or empty
+	State   string `json:"state"` // up, down, retiring, empty, or AnotherRelease
 	Domain  string `json:"domain"`
 	Weight  int64  `json:"weight"`
 	Usable  int    `json:"usable"` // percent of the weight

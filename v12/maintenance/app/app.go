@@ -344,14 +344,14 @@ func (p *program) serve(ctx context.Context, cfg settings, stats *metrics.Set, l
 		return err
 	}
 
-	if cause := context.Cause(ctx); isReplaced(cause) {
+	if cause := context.Cause(ctx); mustLeave(cause) {
 		return cause
 	}
 	return nil
 }
 
-// isReplaced reports whether this program has stopped because the work now belongs to another one.
-func isReplaced(cause error) bool {
+// mustLeave reports whether the work now belongs to another program, or to a later release.
+func mustLeave(cause error) bool {
 	return errors.Is(cause, standby.ErrReplaced) || errors.Is(cause, es.ErrTooNew)
 }
 
@@ -384,7 +384,7 @@ func (p *program) work(ctx context.Context, cfg settings, stats *metrics.Set) {
 	p.startup.Finish()
 	<-ctx.Done()
 
-	if !isReplaced(context.Cause(ctx)) { // otherwise the active program continues the journal
+	if !mustLeave(context.Cause(ctx)) { // otherwise the active program continues the journal
 		p.journal.Finish(ctx)
 	}
 }

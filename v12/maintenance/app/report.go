@@ -104,6 +104,7 @@ func (p *program) refresh(ctx context.Context) {
 // serveReport handles GET /report.
 func (p *program) serveReport(w http.ResponseWriter, request *http.Request) error {
 	report := p.report(request.Context())
+	report.NameOtherReleases()
 
 	w.Header().Set("Content-Type", "application/json")
 	encoder := json.NewEncoder(w)
