@@ -1,11 +1,9 @@
 package s3
 
 import (
-	"net/http/httptest"
 	"strings"
 	"testing"
 
-	"github.com/minio/minio-go/v7/pkg/signer"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -24,16 +22,6 @@ func lockConfigXML(retention string) string {
 	}
 	return " | <ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>" + rule +
 		"</ObjectLockConfiguration>"
-}
-
-// errorOf is like send, but returns the error itself.
-func (s *testStore) errorOf(who, text string) error {
-	s.setAccount(who)
-
-	r := requestFromText(text)
-	r.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
-	r = signer.SignV4(*r, who, formSecret, "", region)
-	return s.serve(withoutDeadlines{httptest.NewRecorder()}, r)
 }
 
 // TestCreateBucketWithLock checks that a 200 always means a bucket with object lock and versioning.
