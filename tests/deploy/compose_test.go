@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -46,6 +47,7 @@ func TestCompose(t *testing.T) {
 		{"TwoDisksDown", twoDisksDown},
 		{"Crash", crash},
 		{"DownAndUp", downAndUp},
+		{"Upgrade", upgrade},
 		{"LostMetadata", lostMetadata},
 	}
 	for _, step := range steps {
@@ -223,6 +225,32 @@ func downAndUp(t *testing.T, p *project) {
 
 	api := strings.TrimSpace(p.run(t, "ps", "-q", "api"))
 	require.Contains(t, inspect(t, api, "{{.Config.Env}}"), "ALLOWED_ORIGINS=https://app.example")
+}
+
+// upgrade gives the index the format of 1.3, and follows the page.
+func upgrade(t *testing.T, p *project) {
+	var status struct{ Details struct{ StoreID string } }
+	eventually(t, func(t *assert.CollectT) {
+		require.NoError(t, json.Unmarshal([]byte(p.run(t, "run", "--rm", "admin", "status", "--json")), &status))
+	})
+
+	label := fmt.Sprintf(`{"_meta":{"store":%q,"format":2}}`, strings.TrimPrefix(status.Details.StoreID, "metadata/"))
+	request := fmt.Sprintf("PUT /metadata/_mapping HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"+
+		"Content-Length: %d\r\n\r\n%s", len(label), label)
+	const send = `exec 3<>/dev/tcp/localhost/9200; printf %s "$0" >&3; read -r line <&3; echo "$line"` // there may be no curl
+	require.Contains(t, p.run(t, "exec", "opensearch", "bash", "-c", send, request), "200 OK")
+
+	p.run(t, "down")
+	p.run(t, "up", "-d")
+	eventually(t, func(t *assert.CollectT) {
+		_, err := p.try("exec", "api", "gostore-apiservice", "-health")
+		require.ErrorContains(t, err, "admin upgrade")
+	})
+
+	eventually(t, func(t *assert.CollectT) { p.run(t, "run", "--rm", "admin", "upgrade") })
+	p.run(t, "up", "--wait")
+	p.requireObject(t)
+	p.put(t, "backup")
 }
 
 // lostMetadata reads as a stored account, because that must come back too.
