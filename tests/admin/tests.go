@@ -58,6 +58,8 @@ func Tests() []suite.Test {
 		{Name: "AdminCountsUsage", Run: adminCountsUsage, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminPauses", Run: adminPauses, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminPausesTwoPrograms", Run: adminPausesTwoPrograms, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "WritesGoHome", Run: writesGoHome, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "MachinesRestartInTurn", Run: machinesRestartInTurn, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "StandbyTakesOver", Run: standbyTakesOver, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "CutOffHolderHandsOver", Run: cutOffHolderHandsOver, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "HolderKeepsRenewing", Run: holderKeepsRenewing, Needs: suite.OwnStore},
