@@ -60,7 +60,7 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - run: docker pull debian:bookworm-slim # else .ci/full builds one, which needs a Debian host
         if: contains(matrix.step, 'real') || matrix.step == 'compose' || matrix.step == 'upgrade'
-      - run: git fetch --depth 1 origin "$(cat .ci/upgrade-from)" "$(cat .ci/previous-release)" "$(cat .ci/release-1.2.0)" # the checkout has only one commit
+      - run: xargs git fetch --depth 1 origin <.ci/upgrade-from # the checkout has only one commit
         if: matrix.step == 'upgrade'
       - uses: mamba-org/setup-micromamba@v2 # the runner has a recent Java
         if: matrix.step == 'newer-servers' || matrix.step == 'compose'

@@ -2,250 +2,185 @@ package upgrade
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"net/http"
+	"os/exec"
 	"path/filepath"
 	"slices"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/common/hash"
+	"gostore/tests/s3"
 	"gostore/tests/suite"
-	"gostore/tools/certs"
 	"gostore/tools/cluster"
 	"gostore/tools/stack"
 )
 
-const (
-	numMachines = 3
-	// A machine is home to two shards of a blob, so its third disk could take one that is refused.
-	disksPerMachine = 3
+const repository = "../.."
 
-	bucket     = "photos"
-	rootKey    = "root"
-	rootSecret = "only-for-these-tests"
-)
+// timeout limits each wait. It is far above the times on an idle machine.
+const timeout = 3 * time.Minute
 
-// machine is a failure domain. Its processes are upgraded together.
-type machine struct {
-	name        string
-	data        []*cluster.Process
-	maintenance *cluster.Process
-	api         *cluster.Process
+// releases has the directories with the programs.
+type releases struct {
+	old     string
+	current string
 }
 
-// processes returns the processes in the order in which they start.
-func (m *machine) processes() []*cluster.Process {
-	return append(slices.Clone(m.data), m.maintenance, m.api)
+// extract returns a directory with the files of a commit.
+func extract(t *testing.T, commit string) string {
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "source.tar")
+
+	out, err := exec.Command("git", "-C", repository, "archive", "-o", archive, commit).CombinedOutput()
+	require.NoError(t, err, "cannot read the old release: try \"git fetch origin %s\"\n%s", commit, out)
+
+	out, err = exec.Command("tar", "-xf", archive, "-C", dir).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return dir
 }
 
-// store is a running store, and the test that fails if one of its methods does.
+// build returns a directory with the programs of a source tree.
+func build(t *testing.T, source string) string {
+	dir := t.TempDir()
+	require.NoError(t, cluster.Build(t.Context(), chapterIn(t, source), dir))
+	return dir
+}
+
+func chapterIn(t *testing.T, source string) string {
+	dir, err := filepath.Abs(filepath.Join(source, "v12"))
+	require.NoError(t, err)
+	return dir
+}
+
+// store has six data services, two API services and maintenance.
 type store struct {
 	*suite.Store
-	t        *testing.T
-	programs releases
-	machines []*machine
+	releases
 
-	mu      sync.Mutex
-	objects []object // all that were acknowledged
+	objects map[string][]byte // by name
+	backup  string            // path and query of a version in the bucket backups
 }
 
-// startStore runs the old release until the end of the test, with TLS unless cert is nil.
-// Maintenance is active on the first machine.
-func startStore(t *testing.T, programs releases, cert *certs.Files) *store {
-	cfg := cluster.Config{
-		Chapter:      chapter(t),
-		Dir:          t.TempDir(),
-		Programs:     programs.old,
-		Servers:      acquireServers(t),
-		DataServices: takePorts(t, numMachines*disksPerMachine),
-		APIServices:  takePorts(t, numMachines),
-		S3:           takePorts(t, numMachines),
-		Maintenance:  takePorts(t, 1)[0],
-		RootKey:      rootKey,
-		RootSecret:   rootSecret,
-		TLS:          cert,
-
-		// Maintenance counts and collects often. The data services get longer leases below.
-		Env: []string{"ORPHAN_AGE=5s", "WEIGHT=100", "S3_BUCKETS=" + bucket},
-	}
-	for i := range cfg.DataServices {
-		domain := machineName(i / disksPerMachine)
-		cfg.DataEnv = append(cfg.DataEnv, []string{"ORPHAN_AGE=30s", "FAILURE_DOMAIN=" + domain})
-	}
-	standbys := takePorts(t, numMachines-1)
-
-	started, err := cluster.Start(t.Context(), cfg)
-	require.NoError(t, err)
-	s := &store{Store: suite.Attach(12, started), t: t, programs: programs}
-	s.Servers = cfg.Servers
-	t.Cleanup(s.stop)
-
-	if cert != nil {
-		secure, err := cert.Config()
-		require.NoError(t, err)
-		s.HTTP.Transport = &http.Transport{TLSClientConfig: secure}
-	}
-
-	maintenance := started.Maintenance
-	s.addMachine(maintenance)
-	s.awaitAdmin(programs.old, "status")
-
-	for _, address := range standbys {
-		maintenance = maintenance.Second(address)
-		s.addMachine(maintenance)
-		s.start(maintenance)
-	}
-	return s
-}
-
-func machineName(i int) string { return fmt.Sprint("host", i+1) }
-
-func (s *store) addMachine(maintenance *cluster.Process) {
-	i := len(s.machines)
-	s.machines = append(s.machines, &machine{
-		name:        machineName(i),
-		data:        s.Cluster.Data[i*disksPerMachine : (i+1)*disksPerMachine],
-		maintenance: maintenance,
-		api:         s.Cluster.API[i],
-	})
-}
-
-func acquireServers(t *testing.T) stack.Servers {
+// startStore runs the old release until the end of the test, and stores objects in every way.
+func startStore(t *testing.T, programs releases) *store {
 	want := stack.Request{Ways: stack.ForTests(), Log: func(line string) { t.Log(line) }}
 	servers, err := stack.Acquire(t.Context(), want)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, servers.Close(context.Background())) })
-	return servers
-}
 
-func takePorts(t *testing.T, n int) []string {
-	ports, err := cluster.ReservePorts()
+	addresses := new(suite.Store).NewAddresses(t, 11)
+	started, err := cluster.Start(t.Context(), cluster.Config{
+		Chapter:      chapterIn(t, repository),
+		Dir:          t.TempDir(),
+		Programs:     programs.old,
+		Servers:      servers,
+		DataServices: addresses[:6],
+		APIServices:  addresses[6:8],
+		S3:           addresses[8:10],
+		Maintenance:  addresses[10],
+	})
 	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, ports.Release()) })
-
-	addresses, err := ports.Take(n)
-	require.NoError(t, err)
-	return addresses
-}
-
-// stop stops all processes, and shows their logs if the test has failed.
-func (s *store) stop() {
-	for _, m := range s.machines {
-		if s.t.Failed() {
-			for _, p := range m.processes() {
-				s.t.Logf("%s on %s (%s):\n%s", p.Name, m.name, p.Address, p.LogTail())
-			}
+	t.Cleanup(func() {
+		if t.Failed() {
+			started.WriteLogs(t.Output())
 		}
-		assert.NoError(s.t, m.maintenance.Stop())
-	}
-	assert.NoError(s.t, s.Cluster.Stop())
+		for _, p := range started.All() {
+			p.Kill() // it may be frozen
+		}
+		assert.NoError(t, started.Stop())
+	})
+
+	s := &store{Store: suite.Attach(12, started), releases: programs, objects: map[string][]byte{}}
+	s.Servers = servers
+	s.awaitHealthy(t, s.old)
+	s.fill(t)
+	return s
 }
 
-func (s *store) start(processes ...*cluster.Process) {
+func (s *store) fill(t *testing.T) {
+	const twoPieces = 9 << 20
+	for _, way := range s3.AllWays(t, s.Store) {
+		for _, body := range [][]byte{suite.NewBody(100), suite.NewBody(suite.Wide), suite.NewText(twoPieces)} {
+			name, err := way(t.Context(), body)
+			require.NoError(t, err)
+			s.objects[name] = body
+		}
+	}
+
+	const enabled = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+	bucket := s.backups(t, 0)
+	bucket.Want(t, "200", "PUT ", "")
+	bucket.Want(t, "200", "PUT ?versioning", enabled)
+	s.backup = "/key?versionId=" + s3.IDOf(bucket.Want(t, "200", "PUT /key", "a backup"))
+}
+
+func (s *store) backups(t *testing.T, api int) s3.User { return s3.RootAt(t, s.Store, api, "backups") }
+
+// start starts processes with the programs of a release. It does not wait for them.
+func start(t *testing.T, programs string, processes ...*cluster.Process) {
 	for _, p := range processes {
-		require.NoError(s.t, p.Start())
+		p.UsePrograms(programs)
+		require.NoError(t, p.Start())
 	}
-	suite.AwaitHealthy(s.t, processes...)
 }
 
-// admin runs the command of one release. It returns the output even with an error.
-func (s *store) admin(programs string, args ...string) (string, error) {
-	cmd := s.Cluster.Admin(s.t.Context(), args...)
+func stop(t *testing.T, processes ...*cluster.Process) {
+	for _, p := range processes {
+		require.NoError(t, p.Stop())
+	}
+}
+
+// stopAllBut returns the processes that it has stopped. Data services come last, because the others need them.
+func (s *store) stopAllBut(t *testing.T, spared ...*cluster.Process) []*cluster.Process {
+	processes := slices.DeleteFunc(s.Cluster.All(), func(p *cluster.Process) bool { return slices.Contains(spared, p) })
+	slices.Reverse(processes)
+	stop(t, processes...)
+	return processes
+}
+
+// admin returns the operator's command of a release.
+func (s *store) admin(ctx context.Context, programs, command string) *cluster.Cmd {
+	cmd := s.Cluster.Admin(ctx, strings.Fields(command)...)
 	cmd.Path = filepath.Join(programs, "admin")
-
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return string(out), fmt.Errorf("admin %s: %w: %s", args, err, out)
-	}
-	return string(out), nil
+	return cmd
 }
 
-// awaitAdmin repeats a command until its exit code is 0.
-func (s *store) awaitAdmin(programs string, args ...string) {
-	suite.Eventually(s.t, timeout, func() error {
-		_, err := s.admin(programs, args...)
-		return err
+// mustRun returns the output of a command that has to succeed.
+func (s *store) mustRun(t *testing.T, programs, command string) string {
+	t.Helper()
+	out, err := s.admin(t.Context(), programs, command).CombinedOutput()
+	require.NoError(t, err, "%s: %s", command, out)
+	return string(out)
+}
+
+// mustFail returns the output of a command that has to exit with 1.
+func (s *store) mustFail(t *testing.T, programs, command string) string {
+	t.Helper()
+	out, err := s.admin(t.Context(), programs, command).CombinedOutput()
+	require.Equal(t, 1, cluster.ExitCode(err), "%s: %s", command, out)
+	return string(out)
+}
+
+// awaitHealthy waits for all services, and then for the status of a release.
+func (s *store) awaitHealthy(t *testing.T, programs string) {
+	t.Helper()
+	suite.AwaitHealthy(t, s.Cluster.All()...)
+
+	suite.Eventually(t, timeout, func() error {
+		out, err := s.admin(t.Context(), programs, "status").CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("status: %w: %s", err, out)
+		}
+		return nil
 	})
 }
 
-// report has the fields of maintenance's report that these tests need.
-type report struct {
-	active *machine // which has sent the report
-
-	Counted  time.Time
-	AtHome   bool
-	Warnings []string
-	Journal  struct{ Complete time.Time }
-	API      struct {
-		Services []struct {
-			Address string
-			Heard   time.Time
-		}
-	}
-}
-
-// awaitReport waits until the report of the active maintenance program is as wanted.
-func (s *store) awaitReport(what string, isWanted func(report) bool) {
-	suite.Eventually(s.t, timeout, func() error {
-		for _, m := range s.machines {
-			got, err := s.Do(s.t.Context(), http.MethodGet, m.maintenance.URL()+"/report", nil)
-			if err != nil || got.Status != http.StatusOK {
-				continue // it is stopped, or stands by
-			}
-
-			r := report{active: m}
-			require.NoError(s.t, json.Unmarshal(got.Body, &r))
-			if !isWanted(r) {
-				return fmt.Errorf("waiting for %s, but %s reports: %s", what, m.name, got.Body)
-			}
-			return nil
-		}
-		return errors.New("no maintenance program is active")
-	})
-}
-
-// awaitAtHome waits until two counts have found all shards at home. The first may have begun
-// before the call.
-func (s *store) awaitAtHome() {
-	for range 2 {
-		now := time.Now()
-		s.awaitReport("all shards at home", func(r report) bool { return r.AtHome && r.Counted.After(now) })
-	}
-}
-
-// filesOf returns the shard files of objects, whether they are stored whole or in pieces.
-func (s *store) filesOf(objects ...object) []string {
-	var files []string
-	for _, o := range objects {
-		body := o.body()
-		found := s.filesOfBlob(body)
-		if len(body) > pieceSize {
-			for piece := range slices.Chunk(body, pieceSize) {
-				found = append(found, s.filesOfBlob(piece)...)
-			}
-		}
-
-		require.NotEmpty(s.t, found, "%s has no shards", o.key)
-		files = append(files, found...)
-	}
-	return files
-}
-
-func (s *store) filesOfBlob(blob []byte) []string {
-	pattern := hash.Of(blob).Hex() + ".?"
-
-	var files []string
-	for _, p := range s.Cluster.Data {
-		found, err := filepath.Glob(s.PathOf(p.Root, pattern))
-		require.NoError(s.t, err)
-		files = append(files, found...)
-	}
-	return files
+// loseIndex deletes the indices, once the journal has everything.
+func (s *store) loseIndex(t *testing.T) {
+	s.AwaitJournal(t)
+	require.NoError(t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, s.Cluster.Index()))
 }

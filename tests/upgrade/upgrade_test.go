@@ -1,245 +1,185 @@
-// Package upgrade runs the programs of an earlier release and those of chapter 12 in one store.
-// ".ci/full upgrade" does that on the real servers. On the embedded ones:
+// Package upgrade tests the step from 1.x with the real programs of those releases. ".ci/full upgrade" does that on the
+// real servers. On the embedded ones:
 //
-//	STACK=embedded UPGRADE_FROM=$(cat .ci/upgrade-from) PREVIOUS_RELEASE=$(cat .ci/previous-release) \
-//		RELEASE_1_2=$(cat .ci/release-1.2.0) go test ./tests/upgrade -v -timeout 30m
+//	STACK=embedded UPGRADE_FROM=$(cat .ci/upgrade-from) go test ./tests/upgrade -v
 package upgrade
 
 import (
+	"context"
+	"fmt"
+	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
+	"regexp"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/tests/suite"
 	"gostore/tools/cluster"
-	"gostore/tools/stack"
+	"gostore/tools/gate"
 )
 
-// timeout limits each wait. It is far above the times on an idle machine.
-const timeout = 3 * time.Minute
+const step = "gostore-admin upgrade"
 
-// releases has the directories with the programs.
-type releases struct {
-	old     string
-	current string
-}
-
-// TestUpgrade fails if a store of release 1.0 cannot be upgraded while it is in use.
+// TestUpgrade gives each test a store of each commit in UPGRADE_FROM.
 func TestUpgrade(t *testing.T) {
-	programs := build(t, "UPGRADE_FROM")
-
-	t.Run("MachineByMachine", func(t *testing.T) {
-		s := startStore(t, programs, nil)
-		backup := s.upgradeAll()
-
-		s.lock(s.machines[0], backup)
-		s.loseMetadata()
-		s.recoverMetadata(programs.current)
-		s.requireLocked(backup)
-		s.requireObjects(s.machines[0])
-
-		rewind := s.overwriteBackup(s.machines[0])
-		s.requireRewound(s.machines[0], rewind)
-	})
-	t.Run("EitherMaintenance", func(t *testing.T) { eitherMaintenance(t, programs) })
-	t.Run("OldBesideLocks", func(t *testing.T) { oldBesideLocks(t, programs) })
-}
-
-// TestUpgradeOfPrevious does that for release 1.1.1. Unlike 1.0, it knows the format number. So it
-// must work until the operator enables object lock, and be refused afterwards.
-func TestUpgradeOfPrevious(t *testing.T) {
-	programs := build(t, "PREVIOUS_RELEASE")
-	s := startStore(t, programs, nil)
-	backup := s.upgradeAll()
-
-	s.lock(s.machines[0], backup)
-	s.requireLocked(backup)
-	s.requireOldRefused(s.machines[1])
-
-	s.loseMetadata()
-	s.requireOldRecoveryRefused()
-	s.recoverMetadata(programs.current)
-
-	s.requireLocked(backup)
-	s.requireOldRefused(s.machines[1])
-	s.requireObjects(s.machines[0])
-}
-
-// TestUpgradeOfPolling does that for release 1.2.0, whose programs ask for everything on a timer. They
-// must work beside those that rest, whichever maintenance program is active.
-func TestUpgradeOfPolling(t *testing.T) {
-	programs := build(t, "RELEASE_1_2")
-	s := startStore(t, programs, nil)
-	host1 := s.machines[0]
-	host2 := s.machines[1]
-	host3 := s.machines[2]
-
-	backup := s.addBackup(host1)
-	s.lock(host1, backup)
-
-	s.upgrade(host2)
-	s.handOverTo(host1)
-	s.requireWritesGoHome(route{host2, host3}, route{host3, host2})
-	s.requireMaintenance(programs.current)
-	s.requireRewindAsks(host2)
-
-	s.handOverTo(host2)
-	s.requireMaintenance(programs.old)
-	s.requireLocked(backup)
-
-	s.upgrade(host1)
-	s.upgrade(host3)
-	s.loseMetadata()
-	s.recoverMetadata(programs.current)
-
-	s.requireLocked(backup)
-	s.requireObjects(host1)
-}
-
-// build builds this release, and the one whose commit is in an environment variable.
-func build(t *testing.T, variable string) releases {
-	commit := os.Getenv(variable)
-	if commit == "" {
+	commits := strings.Fields(os.Getenv("UPGRADE_FROM"))
+	if len(commits) == 0 {
 		t.Skip("it needs the repository's history: .ci/full upgrade")
 	}
 
-	programs := releases{old: t.TempDir(), current: t.TempDir()}
-	require.NoError(t, cluster.Build(t.Context(), extract(t, commit), programs.old))
-	require.NoError(t, cluster.Build(t.Context(), chapter(t), programs.current))
-	return programs
-}
+	tests := map[string]func(*testing.T, *store){
+		"MachineGoesBack":  machineGoesBack,
+		"RefusesBesideOld": refusesBesideOld,
+		"Step":             takeStep,
+		"StartedLater":     startedLater,
+		"NeverStopped":     neverStopped,
+		"IndexIsLost":      indexIsLost,
+	}
 
-func chapter(t *testing.T) string {
-	dir, err := filepath.Abs("../../v12")
-	require.NoError(t, err)
-	return dir
-}
+	current := build(t, repository)
+	for _, commit := range commits {
+		programs := releases{old: build(t, extract(t, commit)), current: current}
 
-// extract returns a directory with chapter 12 of a commit.
-func extract(t *testing.T, commit string) string {
-	dir := t.TempDir()
-	archive := filepath.Join(dir, "source.tar")
-
-	out, err := exec.Command("git", "-C", "../..", "archive", "-o", archive, commit).CombinedOutput()
-	require.NoError(t, err, "cannot read the old release: try \"git fetch origin %s\"\n%s", commit, out)
-
-	out, err = exec.Command("tar", "-xf", archive, "-C", dir).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return filepath.Join(dir, "v12")
-}
-
-// upgradeAll upgrades a store that clients are using. Maintenance is active on host1, which comes
-// second, so that each release gets to look after the data services of the other. It returns a
-// version that the old release has stored.
-func (s *store) upgradeAll() version {
-	host1 := s.machines[0]
-	host2 := s.machines[1]
-	host3 := s.machines[2]
-	s.requireWritesGoHome(route{host1, host2})
-	backup := s.addBackup(host1)
-
-	s.upgrade(host2)
-	s.requireWritesGoHome(route{host2, host3}, route{host3, host2})
-
-	s.upgrade(host1)
-	s.handOverTo(host1)
-	s.requireWritesGoHome(route{host1, host3}, route{host3, host1})
-	s.requireObjects(host3)
-	s.requireEnableRefused(host3.api, host1)
-
-	s.handOverTo(host3)
-	s.awaitJournal()
-	s.requireEnableRefused(host3.maintenance, host1)
-
-	s.upgrade(host3)
-	s.requireWritesGoHome(route{host3, host1})
-	s.requireObjects(host3)
-
-	// Only the operator's command may raise the format. So the old release can still read the journal.
-	s.requireLockRefused(host3, backup)
-	s.loseMetadata()
-	s.recoverMetadata(s.programs.old)
-	return backup
-}
-
-// handOverTo makes the maintenance program of a machine the active one.
-func (s *store) handOverTo(m *machine) {
-	var others []*cluster.Process
-	for _, other := range s.machines {
-		if other != m {
-			require.NoError(s.t, other.maintenance.Stop())
-			others = append(others, other.maintenance)
+		for name, test := range tests {
+			t.Run(commit[:8]+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				test(t, startStore(t, programs))
+			})
 		}
 	}
-
-	s.awaitReport("the handover", func(r report) bool { return r.active == m })
-	s.start(others...)
 }
 
-// upgrade follows "Upgrade" in docs/operations.md, while clients use all machines. The package is
-// installed first, so the new admin asks the old services.
-func (s *store) upgrade(m *machine) {
-	clients := s.startClients()
-	defer clients.stop()
-	clients.awaitProgress()
+// machineGoesBack upgrades one machine by accident. Its programs must name the step, and leave a store that the old
+// release can use.
+func machineGoesBack(t *testing.T, s *store) {
+	disk := s.Cluster.Data[0]
+	api := s.Cluster.API[0]
+	maintenance := s.Cluster.Maintenance
+	stop(t, api, maintenance, disk)
+	before := s.index(t)
 
-	for _, p := range m.processes() {
-		p.UsePrograms(s.programs.current)
+	start(t, s.current, disk, api, maintenance)
+	suite.AwaitLine(t, api.LogFile(), step)
+	suite.AwaitLine(t, maintenance.LogFile(), step)
+	suite.AwaitHealthy(t, disk)
+	require.Contains(t, s.mustFail(t, s.current, "status"), step)
+	require.Empty(t, before.changedIn(s.index(t)))
+
+	s.objects["meanwhile"] = suite.NewBody(suite.Wide)
+	suite.Eventually(t, timeout, func() error {
+		return s.TryPut(t.Context(), s.API[1], "meanwhile", s.objects["meanwhile"])
+	})
+
+	stop(t, api, maintenance, disk)
+	start(t, s.old, disk, api, maintenance)
+	s.awaitHealthy(t, s.old)
+	require.NoError(t, s.GetAll(t, s.objects))
+
+	s.loseIndex(t)
+	s.mustRun(t, s.old, "recover")
+	s.awaitHealthy(t, s.old)
+	require.NoError(t, s.GetAll(t, s.objects))
+}
+
+// refusesBesideOld leaves one old program running at a time. The command must name it, and change nothing.
+func refusesBesideOld(t *testing.T, s *store) {
+	for _, forgotten := range []*cluster.Process{s.Cluster.API[0], s.Cluster.Data[0], s.Cluster.Maintenance} {
+		s.stopAllBut(t, forgotten)
+		before := s.definitions(t)
+
+		require.Contains(t, s.mustFail(t, s.current, "upgrade"), forgotten.Address)
+		require.Empty(t, before.changedIn(s.definitions(t)))
+
+		require.NoError(t, s.Cluster.Resume(t.Context()))
 	}
-	s.awaitAdmin(s.programs.current, "ok-to-stop", m.name)
 
-	for _, p := range slices.Backward(m.processes()) {
-		require.NoError(s.t, p.Stop())
+	s.awaitHealthy(t, s.old)
+	require.NoError(t, s.GetAll(t, s.objects))
+}
+
+// takeStep starts the new programs before the command, and interrupts that once. One data service misses the upgrade.
+func takeStep(t *testing.T, s *store) {
+	missed := s.Cluster.Data[0]
+	s.stopAllBut(t)
+	shards := s.ObjectFiles(t)
+	before := s.state(t)
+
+	start(t, s.current, s.Cluster.All()[1:]...)
+	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), step)
+	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), step)
+
+	said := s.interruptUpgrade(t)
+	began := time.Now()
+	said += s.mustRun(t, s.current, "upgrade")
+	require.Less(t, time.Since(began), 30*time.Second)
+	require.Contains(t, said, "no way back")
+
+	suite.AwaitHealthy(t, s.Cluster.All()[1:]...)
+	require.NoError(t, s.GetAll(t, s.objects))
+	for _, disk := range s.Cluster.Data[1:] {
+		suite.AwaitLine(t, filepath.Join(disk.Root, "pointer"), `"format":3\b`)
 	}
-	clients.awaitProgress()
-	s.start(m.processes()...)
 
-	s.awaitAdmin(s.programs.current, "status")
-	s.awaitAdmin(s.programs.old, "status")
-	clients.awaitProgress()
-	s.t.Logf("%s is upgraded; clients have repeated %d attempts", m.name, clients.repeated.Load())
-}
+	upgraded := s.definitions(t)
+	s.mustRun(t, s.current, "upgrade")
+	require.Empty(t, upgraded.changedIn(s.definitions(t)))
 
-// requireWritesGoHome writes every kind of object on each route, while all services are up. No
-// request may fail, and every shard must go straight to its home.
-//
-// It lists the files while maintenance is paused. If one of them is missing once all shards are at
-// home, it was written somewhere else. If one has been added, a write has left it out.
-func (s *store) requireWritesGoHome(routes ...route) {
-	s.awaitAtHome()
-	s.awaitAdmin(s.programs.current, "pause")
+	require.NoError(t, os.Truncate(missed.LogFile(), 0))
+	start(t, s.old, missed)
+	s.requireOfAnotherRelease(t, missed)
+	s.Put(t, "later", suite.NewBody(suite.Wide))
+	require.NoError(t, s.GetAll(t, s.objects))
+	require.NotContains(t, missed.LogTail(), "msg=request")
 
-	var objects []object
-	for _, r := range routes {
-		objects = append(objects, s.writeEveryKind(r)...)
+	stop(t, missed)
+	start(t, s.current, missed)
+	s.awaitHealthy(t, s.current)
+
+	changed := before.changedIn(s.state(t))
+	for _, shard := range shards {
+		require.NotContains(t, changed, shard)
 	}
-	written := s.filesOf(objects...)
-
-	s.awaitAdmin(s.programs.old, "resume")
-	s.awaitAtHome()
-	require.Equal(s.t, written, s.filesOf(objects...), "shards were not written to their homes")
-	s.t.Logf("%d shards of %d objects were written to their homes", len(written), len(objects))
 }
 
-// awaitJournal waits until the journal has all changes so far.
-func (s *store) awaitJournal() {
-	now := time.Now()
-	s.awaitReport("the journal", func(r report) bool { return r.Journal.Complete.After(now) })
+// requireOfAnotherRelease waits until status says that of a data service. It must not call it down, or the operator
+// would replace its disk.
+func (s *store) requireOfAnotherRelease(t *testing.T, disk *cluster.Process) {
+	line := regexp.MustCompile(regexp.QuoteMeta(disk.Address) + ".*another release")
+	down := regexp.MustCompile(`\bdown\b`)
+
+	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
+		out := s.mustFail(t, s.current, "status")
+		if !line.MatchString(out) || down.MatchString(out) {
+			return fmt.Errorf("status should match %q, and not %q: %s", line, down, out)
+		}
+		return nil
+	})
 }
 
-// loseMetadata deletes the indices, once the journal has everything.
-func (s *store) loseMetadata() {
-	s.awaitJournal()
-	require.NoError(s.t, stack.DeleteIndices(s.Servers.URLs().Elasticsearch, s.Cluster.Index()))
-}
+// interruptUpgrade kills the command at the request that follows its first write, and returns its output.
+func (s *store) interruptUpgrade(t *testing.T) string {
+	ctx, kill := context.WithCancel(t.Context())
+	defer kill()
 
-// recoverMetadata rebuilds the indices from the journal, with the admin among programs.
-func (s *store) recoverMetadata(programs string) {
-	_, err := s.admin(programs, "recover")
-	require.NoError(s.t, err)
-	s.awaitAdmin(s.programs.current, "status")
+	var hasWritten atomic.Bool
+	proxy, setFault := gate.HTTP(t, s.Servers.URLs().Elasticsearch)
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if hasWritten.Load() {
+			kill()
+			return gate.HangUp, ""
+		}
+		hasWritten.Store(r.Method == http.MethodPut)
+		return 0, ""
+	})
+
+	cmd := s.admin(ctx, s.current, "upgrade")
+	cmd.Env = append(cmd.Env, "ES_SERVER="+proxy)
+	out, err := cmd.CombinedOutput()
+	require.Error(t, ctx.Err(), "the command was not interrupted: %v: %s", err, out)
+	return string(out)
 }
