@@ -219,7 +219,9 @@ func repeatParts(t *testing.T, s *suite.Store, id string, count int) string {
 		etag := part.Source["headers"].(map[string]any)["Etag"]
 		fmt.Fprintf(&body, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", i+1, etag)
 	}
-	require.NoError(t, s.Bulk(t.Context(), lines.String()))
+	if count > len(parts) {
+		require.NoError(t, s.Bulk(t.Context(), lines.String()))
+	}
 	return "<CompleteMultipartUpload>" + body.String() + "</CompleteMultipartUpload>"
 }
 

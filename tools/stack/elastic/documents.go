@@ -124,6 +124,9 @@ func (s *Server) putDoc(c *call) (any, error) {
 
 // bulk creates, replaces or deletes documents. Each one can fail on its own.
 func (s *Server) bulk(c *call) (any, error) {
+	if len(c.body) == 0 {
+		return nil, badRequest("parse_exception", "request body is required")
+	}
 	ops, err := c.operations()
 	if err != nil {
 		return nil, err
