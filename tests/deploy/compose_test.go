@@ -237,7 +237,9 @@ func upgrade(t *testing.T, p *project) {
 	label := fmt.Sprintf(`{"_meta":{"store":%q,"format":2}}`, strings.TrimPrefix(status.Details.StoreID, "metadata/"))
 	request := fmt.Sprintf("PUT /metadata/_mapping HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"+
 		"Content-Length: %d\r\n\r\n%s", len(label), label)
-	const send = `exec 3<>/dev/tcp/localhost/9200; printf %s "$0" >&3; read -r line <&3; echo "$line"` // there may be no curl
+
+	// The image may have no curl.
+	const send = `exec 3<>/dev/tcp/localhost/9200; printf %s "$0" >&3; read -r line <&3; echo "$line"`
 	require.Contains(t, p.run(t, "exec", "opensearch", "bash", "-c", send, request), "200 OK")
 
 	p.run(t, "down")

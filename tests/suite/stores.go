@@ -45,7 +45,8 @@ func twoStoresOnOneBroker(t *testing.T, s *Store) {
 	require.NoError(t, first.GetAll(t, held))
 	require.NoError(t, second.GetAll(t, theirs))
 
-	data, stranger := second.Cluster.Data[0].URL(), http.Header{"Gostore-Store": {"metadata/stranger"}, "Gostore-Format": {"3"}}
+	data := second.Cluster.Data[0].URL()
+	stranger := http.Header{"Gostore-Store": {"metadata/stranger"}, "Gostore-Format": {"3"}}
 	for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete} {
 		RequireError(t, http.StatusConflict, second.SendWith(t, method, data+"/objects/x", stranger, nil))
 	}

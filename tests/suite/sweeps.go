@@ -35,7 +35,9 @@ func (s *Store) SetMaintenanceDocument(t *testing.T, id string, fields map[strin
 	t.Helper()
 	source, err := json.Marshal(fields)
 	require.NoError(t, err)
-	require.Less(t, s.putJSON(t, s.IndexURL()+"-maintenance/_doc/"+id+"?pipeline=_none", source), http.StatusMultipleChoices)
+
+	document := s.IndexURL() + "-maintenance/_doc/" + id + "?pipeline=_none"
+	require.Less(t, s.putJSON(t, document, source), http.StatusMultipleChoices)
 }
 
 // AwaitFullSweep waits until both jobs have read all names after a moment. It returns when the

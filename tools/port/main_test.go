@@ -172,7 +172,8 @@ func twoLayouts(t *testing.T) string {
 
 // inBlobs returns a file of v1/objects as it is in v2/blobs.
 func inBlobs(source string) string {
-	return strings.NewReplacer("package objects", "package blobs", "chapter1/names", "chapter2/tenants/names").Replace(source)
+	moves := strings.NewReplacer("package objects", "package blobs", "chapter1/names", "chapter2/tenants/names")
+	return moves.Replace(source)
 }
 
 // TestMovesAreFollowed ports the same fix into the new layout, and out of it.
@@ -184,9 +185,10 @@ func TestMovesAreFollowed(t *testing.T) {
 			"v1/objects/size.go": fixed(get),
 		},
 		"v2": {
-			"v2/app/app.go":           "package main // fixed\n",
-			"v2/tenants/names/new.go": "package names\n\nimport (\n\t\"gostore/chapter2/rs\"\n\t\"gostore/chapter2/tenants/names\"\n)\n",
-			"v2/blobs/size.go":        inBlobs(fixed(get)),
+			"v2/app/app.go": "package main // fixed\n",
+			"v2/tenants/names/new.go": "package names\n\n" +
+				"import (\n\t\"gostore/chapter2/rs\"\n\t\"gostore/chapter2/tenants/names\"\n)\n",
+			"v2/blobs/size.go": inBlobs(fixed(get)),
 		},
 	}
 

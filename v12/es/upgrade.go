@@ -39,7 +39,7 @@ func (ix Indices) Upgrade(ctx context.Context) error {
 	return state.client.Indices().SetMeta(ctx, state.IndexMeta)
 }
 
-// PrepareUpgrade does all of Upgrade but to set the number. It stops the writes of earlier releases, and
+// PrepareUpgrade is Upgrade without setting the number. It stops the writes of earlier releases, and
 // adds the searchable fields that a store of chapter 11 lacks. It creates no index.
 func (ix Indices) PrepareUpgrade(ctx context.Context) error {
 	c := ix.client

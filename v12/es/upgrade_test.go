@@ -54,7 +54,8 @@ func TestUpgradeStopsFirstRelease(t *testing.T) {
 	require.ErrorContains(t, json.Unmarshal([]byte(s.send(t, http.MethodGet, "/@", "")), &indices), "cannot unmarshal")
 
 	for _, index := range []string{s.index, s.index + "-uploads"} {
-		request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, s.url+"/"+index+"/_doc/x_1", strings.NewReader("{}"))
+		document := s.url + "/" + index + "/_doc/x_1"
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, document, strings.NewReader("{}"))
 		require.NoError(t, err)
 		request.Header.Set("Content-Type", "application/json")
 

@@ -17,7 +17,8 @@ func twoLayouts() map[string]string {
 		after  = "package s3\n\nimport (\n\t\"gostore/chapter2/api/mapping\"\n\t\"gostore/chapter2/cluster/map\"\n)\n"
 	)
 	files := map[string]string{
-		MovesFile: "# A comment.\nv2\n\napi/map/homes.go blobs/homes.go\napi/map/  cluster/map/\napi/main.go api/app/app.go\n",
+		MovesFile: "# A comment.\nv2\n\n" +
+			"api/map/homes.go blobs/homes.go\napi/map/  cluster/map/\napi/main.go api/app/app.go\n",
 
 		"v1/api/main.go":      "package main\n" + wiring,
 		"v1/api/s3/s3.go":     before,

@@ -120,7 +120,8 @@ func strip(value any) {
 		if v["cluster_name"] != nil { // a health report, whose numbers depend on other tests
 			maps.DeleteFunc(v, func(name string, _ any) bool { return name != "status" && name != "timed_out" })
 		}
-		for _, name := range []string{"took", "ingest_took", "_shards", "shards_acknowledged", "indices", "_score", "max_score", "uuid",
+		for _, name := range []string{"took", "ingest_took", "_shards", "shards_acknowledged", "indices", "_score",
+			"max_score", "uuid",
 			"index_uuid", "shard", "reason", "caused_by", "resource.type", "resource.id", "composed_of", "settings"} {
 			delete(v, name)
 		}

@@ -62,7 +62,7 @@ func (a *admin) upgrade(cmd *cobra.Command, _ []string) error {
 // raiseFormat upgrades an index that needs no recovery.
 func (a *admin) raiseFormat(ctx context.Context, metadata *es.Client) error {
 	// This comes first, so that Ctrl-C still prevents it.
-	a.progress("upgrading the store to format %d. %s", format.Current, noWayBack)
+	_, _ = fmt.Fprintf(a.stderr, "upgrading the store to format %d. %s\n", format.Current, noWayBack)
 	if err := a.checkOthersStopped(ctx, metadata); err != nil {
 		return fmt.Errorf("nothing has been changed: %w", err)
 	}
