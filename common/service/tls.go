@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 )
 
 // TLS holds the TLS configurations of a service. Without TLS, all of them are nil.
@@ -64,12 +63,12 @@ func readTLS(certFile, keyFile, caFile string) (TLS, error) {
 		return TLS{}, errors.New("TLS_CERT, TLS_KEY and TLS_CA must all be set, or none of them")
 	}
 
-	cert, err := tls.LoadX509KeyPair(certFile, keyFile)
+	cert, err := LoadKeyPair(certFile, keyFile)
 	if err != nil {
 		return TLS{}, fmt.Errorf("TLS_CERT=%s, TLS_KEY=%s: %w", certFile, keyFile, err)
 	}
 
-	caPEM, err := os.ReadFile(caFile)
+	caPEM, err := ReadPEM(caFile)
 	if err != nil {
 		return TLS{}, fmt.Errorf("TLS_CA: %w", err)
 	}

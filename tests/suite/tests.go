@@ -195,6 +195,7 @@ func spreadTests() []Test {
 		{"HostsOfAnOpenAPI", twoAPIs(), hostsOfAnOpenAPI, OwnStore},
 		{"StrangersAreRefused", encryption(), strangersAreRefused, OwnStore},
 		{"WrongCertificates", encryption(), wrongCertificates, OwnStore},
+		{"PEMFilesFromWindows", encryption(), pemFilesFromWindows, OwnStore},
 	}
 }
 

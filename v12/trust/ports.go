@@ -53,7 +53,7 @@ func (t *Trust) ForClients(env *service.Env) *tls.Config {
 		return nil
 	}
 
-	cert, err := tls.LoadX509KeyPair(t.files.Cert, t.files.Key)
+	cert, err := service.LoadKeyPair(t.files.Cert, t.files.Key)
 	if err != nil {
 		env.Invalidf(`TLS_CERT=%s, TLS_KEY=%s: %w ("gostore-admin certificate" writes such files)`,
 			t.files.Cert, t.files.Key, err)

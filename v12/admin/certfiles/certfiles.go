@@ -8,11 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"gostore/chapter12/trust"
+	"gostore/common/service"
 )
 
 // Set has the contents of the three files, in PEM.
@@ -48,18 +48,18 @@ func encode(kind string, content []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: content})
 }
 
-// Load returns copies of the operator's own files.
+// Load returns copies of the operator's own files, in UTF-8.
 func Load(files trust.Files) (Set, error) {
-	ca, caErr := os.ReadFile(files.CA)
-	cert, certErr := os.ReadFile(files.Cert)
-	key, keyErr := os.ReadFile(files.Key)
+	ca, caErr := service.ReadPEM(files.CA)
+	cert, certErr := service.ReadPEM(files.Cert)
+	key, keyErr := service.ReadPEM(files.Key)
 	return Set{CA: ca, Cert: cert, Key: key}, errors.Join(caErr, certErr, keyErr)
 }
 
 // Hosts returns the names and addresses in the certificate that a directory has now, if any.
 func Hosts(dir string) ([]string, error) {
 	path := filepath.Join(dir, "cert.pem")
-	text, err := os.ReadFile(path)
+	text, err := service.ReadPEM(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"gostore/common/service"
 )
 
 // mark is the first line of each file. Readers of PEM skip it.
@@ -79,7 +81,7 @@ func isRoot() bool { return os.Geteuid() == 0 }
 
 // isDue reports whether the file has to be written. It returns an error if that would destroy one.
 func (f file) isDue() (bool, error) {
-	old, err := os.ReadFile(f.path)
+	old, err := service.ReadPEM(f.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return true, nil
