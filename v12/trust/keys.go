@@ -2,10 +2,12 @@ package trust
 
 import (
 	"encoding/hex"
-	"errors"
+	"fmt"
 	"io"
 	"strings"
+	"unicode"
 
+	"gostore/chapter12/internal/secrets"
 	"gostore/common/service"
 )
 
@@ -18,22 +20,29 @@ type Keys []Key
 // parseKey accepts no passwords, because anyone who has seen a certificate or a copy of the accounts
 // could try to guess one. Its error does not show the text.
 func parseKey(text string) (Key, error) {
+	const rule = `it must be 64 hexadecimal digits, as from "openssl rand -hex 32"`
+
+	text = strings.Trim(text, `"'`) // "docker run --env-file" and jq leave them
+	if i := strings.IndexFunc(text, isNotHex); i >= 0 {
+		return Key{}, fmt.Errorf("%s, but character %d is something else, which may be invisible", rule, i+1)
+	}
+
 	secret, err := hex.DecodeString(text)
 	if err != nil || len(secret) != len(Key{}) {
-		return Key{}, errors.New(`it must be 64 hexadecimal digits, as from "openssl rand -hex 32"`)
+		return Key{}, fmt.Errorf("%s, but it has %d", rule, len(text))
 	}
 	return Key(secret), nil
 }
 
+func isNotHex(r rune) bool { return !unicode.Is(unicode.ASCII_Hex_Digit, r) }
+
 // ReadKey reads one key that is typed or piped.
 func ReadKey(r io.Reader) (Key, error) {
-	const maxInput = 1024
-
-	input, err := io.ReadAll(io.LimitReader(r, maxInput))
+	text, err := secrets.Read(r)
 	if err != nil {
 		return Key{}, err
 	}
-	return parseKey(strings.TrimSpace(string(input)))
+	return parseKey(text)
 }
 
 func readKeys(env *service.Env) Keys {

@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"regexp"
+	"strings"
 
 	"gostore/common/service"
 )
@@ -43,8 +44,8 @@ func ServiceConfig(env *service.Env) Config {
 }
 
 func readRoot(env *service.Env) Account {
-	key := env.Optional("S3_ROOT_KEY", "access key of the only account")
-	secret := env.Optional("S3_ROOT_SECRET", "secret of that account")
+	key := strings.TrimSpace(env.Optional("S3_ROOT_KEY", "access key of the only account"))
+	secret := strings.TrimSpace(env.Optional("S3_ROOT_SECRET", "secret of that account"))
 
 	switch {
 	case key == "" && secret == "":

@@ -1,6 +1,8 @@
 package accounts
 
 import (
+	"strings"
+
 	"gostore/chapter12/trust"
 	"gostore/common/service"
 )
@@ -41,7 +43,7 @@ func CommandConfig(env *service.Env, keys trust.Keys) Config {
 		env.Invalidf("set ACCOUNTS_KEY as for the API services")
 	}
 
-	cfg.Root.Key = env.Optional("S3_ROOT_KEY", "access key that no stored account may have")
+	cfg.Root.Key = strings.TrimSpace(env.Optional("S3_ROOT_KEY", "access key that no stored account may have"))
 	return cfg
 }
 
@@ -54,8 +56,8 @@ func refuseAccountsFile(env *service.Env) {
 }
 
 func readRoot(env *service.Env) Account {
-	key := env.Optional("S3_ROOT_KEY", "access key of an account with all rights")
-	secret := env.Optional("S3_ROOT_SECRET", "secret of that account")
+	key := strings.TrimSpace(env.Optional("S3_ROOT_KEY", "access key of an account with all rights"))
+	secret := strings.TrimSpace(env.Optional("S3_ROOT_SECRET", "secret of that account"))
 
 	switch {
 	case key == "" && secret == "":
@@ -64,8 +66,10 @@ func readRoot(env *service.Env) Account {
 		env.Invalidf("set both S3_ROOT_KEY and S3_ROOT_SECRET, or neither")
 	case !validKey.MatchString(key):
 		env.Invalidf("S3_ROOT_KEY: %w", errInvalidKey)
-	case !validSecret.MatchString(secret):
-		env.Invalidf("S3_ROOT_SECRET: %w", errInvalidSecret)
+	default:
+		if err := checkSecret(secret); err != nil {
+			env.Invalidf("S3_ROOT_SECRET: %w", err)
+		}
 	}
 	return Account{Key: key, Secret: secret, Admin: []string{All}}
 }

@@ -31,3 +31,23 @@ func TestInvalidSettings(t *testing.T) {
 		}
 	}
 }
+
+// TestRootFromFile checks that the line break of a file does not become a part of the root key.
+func TestRootFromFile(t *testing.T) {
+	settings := map[string]string{"S3_ROOT_KEY": "my-key\n", "S3_ROOT_SECRET": "my-password \r\n"}
+	env := service.NewEnv(func(name string) string { return settings[name] })
+
+	root := readRoot(env)
+	require.NoError(t, env.Err())
+	require.Equal(t, "my-key", root.Key)
+	require.Equal(t, "my-password", root.Secret)
+}
+
+// TestRootSecretKeepsQuotes checks that clients of a root key with an odd secret are not locked out.
+func TestRootSecretKeepsQuotes(t *testing.T) {
+	settings := map[string]string{"S3_ROOT_KEY": "root", "S3_ROOT_SECRET": `"password"`}
+	env := service.NewEnv(func(name string) string { return settings[name] })
+
+	require.Equal(t, `"password"`, readRoot(env).Secret)
+	require.NoError(t, env.Err())
+}

@@ -7,20 +7,20 @@ import (
 	"regexp"
 	"strings"
 
+	"gostore/chapter12/internal/secrets"
 	"gostore/chapter12/tenants/buckets"
 	"gostore/common/service"
 )
 
 var (
 	// A signature separates the key from its other parts with "/", "," or a space.
-	validKey    = regexp.MustCompile(`^\w[\w.@-]{0,127}$`)
-	validSecret = regexp.MustCompile(`^[[:graph:]]{8,128}$`)
+	validKey = regexp.MustCompile(`^\w[\w.@-]{0,127}$`)
+
+	notPrintable = regexp.MustCompile(`[^[:graph:]]`)
+	quoted       = regexp.MustCompile(`^(".*"|'.*')$`)
 )
 
-var (
-	errInvalidKey    = errors.New("a key has up to 128 letters, digits and _ . @ -, and begins with none of . @ -")
-	errInvalidSecret = errors.New("a secret has 8 to 128 printable ASCII characters, and no spaces")
-)
+var errInvalidKey = errors.New("a key has up to 128 letters, digits and _ . @ -, and begins with none of . @ -")
 
 // Parse returns an account without a secret. Each of args is a right, BUCKET[:read|:admin], or a
 // list of rights with commas.
@@ -81,18 +81,36 @@ func canMatch(pattern string) bool {
 	return buckets.CheckName(prefix) == nil
 }
 
-// ReadSecret reads a secret, which may be followed by a line break.
+// ReadSecret reads a new secret that is typed or piped. Its errors don't show it.
 func ReadSecret(r io.Reader) (string, error) {
-	const maxInput = 1024
-
-	input, err := io.ReadAll(io.LimitReader(r, maxInput))
+	secret, err := secrets.Read(r)
 	if err != nil {
 		return "", fmt.Errorf("read the secret: %w", err)
 	}
 
-	secret := strings.TrimRight(string(input), "\r\n")
-	if !validSecret.MatchString(secret) {
-		return "", errInvalidSecret
+	// We cannot know whether its clients have the quotes too.
+	if quoted.MatchString(secret) {
+		return "", errors.New(`the secret is in quotes: remove them, as "jq -r" and "terraform output -raw" do`)
+	}
+	if err := checkSecret(secret); err != nil {
+		return "", err
 	}
 	return secret, nil
+}
+
+// checkSecret returns an error that says why clients cannot use a secret, but does not show it.
+func checkSecret(secret string) error {
+	const rule = "a secret has 8 to 128 printable ASCII characters, and no spaces"
+
+	switch {
+	case strings.ContainsAny(secret, "\r\n"):
+		return fmt.Errorf("%s, but this one has several lines", rule)
+	case strings.ContainsAny(secret, " \t"):
+		return fmt.Errorf("%s, but this one has a space or a tab", rule)
+	case notPrintable.MatchString(secret):
+		return fmt.Errorf("%s, but this one has another character, such as a curly quote or a byte order mark", rule)
+	case len(secret) < 8 || len(secret) > 128:
+		return fmt.Errorf("%s, but this one has %d", rule, len(secret))
+	}
+	return nil
 }

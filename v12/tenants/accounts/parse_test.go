@@ -37,12 +37,29 @@ func TestCredentials(t *testing.T) {
 		require.Error(t, err, key)
 	}
 
-	for _, input := range []string{"", "\n", "short\n", "two words", "password\nmore\n", strings.Repeat("x", 129)} {
+	for input, cause := range map[string]string{
+		"":                       "has 0",
+		"\n":                     "has 0",
+		"short\n":                "has 5",
+		strings.Repeat("x", 129): "has 129",
+		"two words":              "a space or a tab",
+		"password\nmore\n":       "several lines",
+		"“password”":             "curly quote",
+		`"password"` + "\n":      "in quotes",
+		"\ufeff'password' \r\n":  "in quotes",
+	} {
 		_, err := ReadSecret(strings.NewReader(input))
-		require.Error(t, err, input)
+		require.ErrorContains(t, err, cause, input)
+		require.NotContains(t, err.Error(), "password")
 	}
 
-	secret, err := ReadSecret(strings.NewReader("pass/w+rd\r\n"))
-	require.NoError(t, err)
-	require.Equal(t, "pass/w+rd", secret)
+	for input, want := range map[string]string{
+		"pass/w+rd\r\n":             "pass/w+rd",
+		"\ufeff pass/w+rd \r\n\r\n": "pass/w+rd",
+		`"pass"word'`:               `"pass"word'`,
+	} {
+		secret, err := ReadSecret(strings.NewReader(input))
+		require.NoError(t, err)
+		require.Equal(t, want, secret)
+	}
 }
