@@ -118,11 +118,30 @@ func removedSettings() []string {
 	}
 }
 
+// defaultsWithUnits returns how -help writes the defaults that were saved without units.
+func defaultsWithUnits() map[string]string {
+	return map[string]string{
+		"default 8388608":    "default 8MiB",
+		"default 33554432":   "default 32MiB",
+		"default 4294967296": "default 4GiB",
+		"default 15m0s":      "default 15m",
+		"default 1h0m0s":     "default 1h",
+		"default 24h0m0s":    "default 24h",
+		"default 720h0m0s":   "default 30d",
+	}
+}
+
 // requireSettings fails if a saved setting or flag is gone, or has another default.
 func (s store) requireSettings(saved facts) {
 	kept := maps.Clone(saved)
 	for _, name := range removedSettings() {
 		delete(kept, name)
+	}
+
+	for name, text := range kept {
+		if withUnits, ok := defaultsWithUnits()[text]; ok {
+			kept[name] = withUnits
+		}
 	}
 	assert.Equal(s.t, kept, s.settings().limitedTo(kept))
 }

@@ -103,6 +103,10 @@ func (a *admin) start(cmd *cobra.Command, _ []string) error {
 	if err := cmd.ValidateFlagGroups(); err != nil { // cobra checks these only later
 		return err
 	}
+	if a.maintenanceAddress != "" && !isHostAndPort(a.maintenanceAddress) {
+		return fmt.Errorf("--maintenance=%.80q is not HOST:PORT, such as localhost:12360, without http:// or a path",
+			a.maintenanceAddress)
+	}
 
 	a.hasStarted = true
 	return nil

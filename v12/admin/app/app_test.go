@@ -40,10 +40,18 @@ func TestBadInput(t *testing.T) {
 		"confirm-date": "usage: gostore-admin confirm-date YYYY-MM-DD", "confirm-date today": "is not a date",
 		"confirm-date 2020-02-02": "correct the clock", "confirm-rules": "ES_SERVER",
 
-		"rewind backup --to 2027-01-31T02:00:00": "not a time with a zone",
+		"rewind backup --to 2027-01-31T02:00:00": "has no zone",
 		"rewind backup --to 2027-01-31":          "write it like 2027-",
 		"lock extend backup":                     "--compliance-days",
+		"lock extend b --compliance-days 0x1f":   "such as 31",
 		"lock extend b --compliance-days 3654":   "MAX_COMPLIANCE_DAYS",
+
+		"pause --for 2d":          "not 48h",
+		"pause --for 1M":          "months",
+		"quota set backup 1,5GiB": "has a comma",
+
+		"status --maintenance http://localhost:12360": "without http://",
+		"ok-to-stop http://localhost:12345":           "without http://",
 	} {
 		out, err := execute(strings.Fields(args)...)
 		require.Error(t, err, args)
@@ -60,6 +68,15 @@ func TestExitCodes(t *testing.T) {
 		"status now": 2,
 		"status":     1,
 		"usage":      1,
+
+		"status --maintenance http://localhost:12360": 2,
+		"status --maintenance localhost:12360/report": 2,
+		"status --maintenance localhost":              2,
+		"status --maintenance localhost:123600":       2,
+		"status --maintenance :12360":                 2,
+		"status --maintenance 12360":                  2,
+		"ok-to-stop http://localhost:12345":           2,
+		"pause --for 1M":                              2,
 
 		"completion bsah":    2,
 		"help bogus":         2,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gostore/chapter12/internal/units"
 	"gostore/common/service"
 )
 
@@ -17,27 +18,31 @@ const pollInterval = 100 * time.Millisecond
 
 // controlCommands returns the commands that tell maintenance what to do.
 func (a *admin) controlCommands() []*cobra.Command {
-	pause := newCommand("pause [--for DURATION]",
-		"Stop repairs, moves, removals and scans for a while", noArgs, a.runPause)
-	pause.Flags().Duration("for", time.Hour, "how long, at most 24h")
-
 	resume := newCommand("resume", "End a pause", noArgs, a.runResume)
 	scan := newCommand("scan", "Verify all shards now", noArgs, a.runScan)
-	return []*cobra.Command{pause, resume, scan}
+	return []*cobra.Command{a.pauseCommand(), resume, scan}
 }
 
-// runPause pauses maintenance for as long as the flag --for says.
-func (a *admin) runPause(cmd *cobra.Command, _ []string) error {
-	duration, err := cmd.Flags().GetDuration("for")
-	if err != nil {
+func (a *admin) pauseCommand() *cobra.Command {
+	duration := time.Hour
+	run := func(cmd *cobra.Command, _ []string) error { return a.pause(cmd.Context(), duration) }
+
+	cmd := newCommand("pause [--for DURATION]", "Stop repairs, moves, removals and scans for a while", noArgs, run)
+	cmd.Flags().Func("for", "pause for this `DURATION`, at most 1d (default 1h)", func(text string) (err error) {
+		duration, err = units.ParseDuration(text)
 		return err
-	}
+	})
+	return cmd
+}
+
+// pause pauses maintenance.
+func (a *admin) pause(ctx context.Context, duration time.Duration) error {
 	if duration < time.Second || duration > 24*time.Hour {
 		return fmt.Errorf("a pause lasts from 1s to 24h, not %v", duration)
 	}
 
 	confirmation := fmt.Sprintf("maintenance is paused for %v; it still counts, and writes the journal", duration)
-	return a.sendCommand(cmd.Context(), "pause", duration, confirmation)
+	return a.sendCommand(ctx, "pause", duration, confirmation)
 }
 
 // runResume ends a pause by replacing it with one of length 0.

@@ -3,6 +3,7 @@ package app
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -60,7 +61,7 @@ func (a *admin) lockCommand() *cobra.Command {
 	extendCmd.Args = cobra.MatchAll(extendCmd.Args, e.checkDays)
 
 	flags := extendCmd.Flags()
-	flags.IntVar(&e.days, "compliance-days", 0, "lock until `N` days from now, at most MAX_COMPLIANCE_DAYS")
+	flags.Func("compliance-days", "lock until `N` days from now, at most MAX_COMPLIANCE_DAYS", e.setDays)
 	flags.BoolVar(&e.allVersions, "all-versions", false, "lock the hidden versions too")
 	e.addFlags(extendCmd)
 
@@ -71,6 +72,17 @@ func (a *admin) lockCommand() *cobra.Command {
 	cmd.Args = missingCommand
 	cmd.AddCommand(extendCmd)
 	return cmd
+}
+
+// setDays reads a decimal number. An integer flag would read 031 as octal.
+func (e *extending) setDays(text string) error {
+	days, err := strconv.Atoi(text)
+	if err != nil {
+		return errors.New("write only the number of days, such as 31")
+	}
+
+	e.days = days
+	return nil
 }
 
 func (e *extending) checkDays(*cobra.Command, []string) error {

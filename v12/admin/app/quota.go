@@ -4,15 +4,14 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/internal/task"
+	"gostore/chapter12/internal/units"
 	"gostore/chapter12/tenants/buckets"
 	"gostore/chapter12/tenants/quota"
 	"gostore/common/metrics"
@@ -112,7 +111,7 @@ func (a *admin) printQuotas(limits quota.Limits, count quota.Count) error {
 // setQuota sets the quota of a bucket, and returns when it holds.
 func (a *admin) setQuota(ctx context.Context, metadata *es.Client, args []string) error {
 	bucket := args[0]
-	limit, _ := parseSize(args[1]) // checkSize has accepted it
+	limit, _ := units.ParseSize(args[1]) // checkSize has accepted it
 
 	if err := a.checkBucket(ctx, metadata, bucket); err != nil {
 		return err
@@ -182,17 +181,6 @@ func (a *admin) removeQuota(ctx context.Context, metadata *es.Client, args []str
 
 // checkSize returns an error unless the second argument is a size.
 func checkSize(_ *cobra.Command, args []string) error {
-	_, err := parseSize(args[1])
+	_, err := units.ParseSize(args[1])
 	return err
-}
-
-// parseSize returns the bytes in a text such as "500GiB" or "1.5TB".
-func parseSize(text string) (int64, error) {
-	size, err := humanize.ParseBytes(text)
-
-	hasComma := strings.Contains(text, ",") // ParseBytes would read 1,5 as 15
-	if err != nil || hasComma || size > math.MaxInt64 {
-		return 0, fmt.Errorf("%.40q is not a size such as 500GiB or 1.5TB", text)
-	}
-	return int64(size), nil
 }

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -129,6 +131,18 @@ func checkIndex(ctx context.Context, metadata *es.Client) error {
 		return err
 	}
 	return counter.Check(nil)
+}
+
+// isHostAndPort reports whether text has both, and no other part of a URL. The scheme is not the
+// operator's choice: it follows from the host and the settings.
+func isHostAndPort(text string) bool {
+	parsed, err := url.Parse("//" + text)
+	if err != nil || parsed.Host != text {
+		return false
+	}
+
+	_, err = strconv.ParseUint(parsed.Port(), 10, 16)
+	return err == nil && parsed.Hostname() != ""
 }
 
 // findMaintenance returns the address in the flag --maintenance, or that of the active program.

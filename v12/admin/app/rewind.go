@@ -13,9 +13,6 @@ import (
 	"gostore/chapter12/tenants/quota"
 )
 
-// exampleTime shows how to write a time.
-const exampleTime = "2027-01-31T02:00:00+08:00"
-
 // rewinding is the command rewind, with its flags.
 type rewinding struct {
 	*admin
@@ -76,9 +73,8 @@ func (a *admin) rewindCommand() *cobra.Command {
 }
 
 func (r *rewinding) checkTime(*cobra.Command, []string) error {
-	if _, err := time.Parse(time.RFC3339, r.toText); err != nil {
-		return fmt.Errorf("--to=%.60q is not a time with a zone: write it like %s, or end it with Z for UTC",
-			r.toText, exampleTime)
+	if _, err := parseTime(r.toText); err != nil {
+		return fmt.Errorf("--to=%w", err)
 	}
 	return nil
 }
@@ -120,7 +116,7 @@ func (r *rewinding) run(cmd *cobra.Command, args []string) error {
 func (r *rewinding) newJob(
 	ctx context.Context, conn *connection, name string, began time.Time,
 ) (*rewind.Rewind, error) {
-	to, _ := time.Parse(time.RFC3339, r.toText) // checkTime has accepted it
+	to, _ := parseTime(r.toText) // checkTime has accepted it
 	if to.After(began) {
 		return nil, fmt.Errorf("%s is in the future, because it is now %s: check the date and the zone",
 			r.toText, began.In(to.Location()).Format(time.RFC3339))

@@ -16,8 +16,18 @@ import (
 
 // stopCommand returns the command that says whether a reboot is safe.
 func (a *admin) stopCommand() *cobra.Command {
-	return newCommand("ok-to-stop NAME",
+	cmd := newCommand("ok-to-stop NAME",
 		"May this data service (HOST:PORT) or domain be rebooted now? Exit with 1 if not", oneArg, a.runOKToStop)
+	cmd.Args = cobra.MatchAll(cmd.Args, checkStopName)
+	return cmd
+}
+
+// checkStopName refuses a URL, because the answer would be no even if the service may be stopped.
+func checkStopName(_ *cobra.Command, args []string) error {
+	if strings.Contains(args[0], "/") {
+		return fmt.Errorf("%.80q is neither HOST:PORT nor a domain: write it without http:// or a path", args[0])
+	}
+	return nil
 }
 
 // runOKToStop prints the answer, and returns errNo if it is no.

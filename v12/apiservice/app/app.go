@@ -27,6 +27,7 @@ import (
 	"gostore/chapter12/cluster/notice"
 	"gostore/chapter12/cluster/vitals"
 	"gostore/chapter12/es"
+	"gostore/chapter12/internal/units"
 	"gostore/chapter12/lock"
 	"gostore/chapter12/tenants/accounts"
 	"gostore/chapter12/tenants/buckets"
@@ -92,11 +93,12 @@ func readSettings(env *service.Env) settings {
 	cfg.metadata.FormatAge = 2 * time.Second // the gate has just checked, so a write need not
 
 	cfg.spoolDir = env.OrElse("SPOOL_DIR", "/var/tmp", "directory on a disk, for pieces of uploads that are arriving")
-	cfg.spoolSize = env.Number("SPOOL_SIZE", 4<<30, 4*objects.MaxPiece, "bytes that may be used in SPOOL_DIR")
-	cfg.uploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
+	cfg.spoolSize = units.Size(env, "SPOOL_SIZE", "4GiB", 4*objects.MaxPiece, "space that may be used in SPOOL_DIR")
+	cfg.uploadAge = units.Duration(env, "UPLOAD_AGE", "24h", "how long an idle upload can be resumed")
 	cfg.origins = env.Origins("ALLOWED_ORIGINS", "origins whose web pages may use the store (* for all)")
 
-	cfg.memoryLimit = env.Optional("GOMEMLIMIT", "memory to use; 1GiB, or half of the machine or container if less")
+	cfg.memoryLimit = env.Optional("GOMEMLIMIT",
+		"memory to use, as a whole number of MiB or GiB; 1GiB, or half of the machine or container if less")
 
 	cfg.s3Address = env.OptionalAddress("S3_ADDRESS", "host:port for the S3 API; without it there is none")
 

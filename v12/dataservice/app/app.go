@@ -20,6 +20,7 @@ import (
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/temp"
 	"gostore/chapter12/format"
+	"gostore/chapter12/internal/units"
 	"gostore/chapter12/trust"
 	"gostore/common/files"
 	"gostore/common/guard"
@@ -65,12 +66,13 @@ func readSettings(env *service.Env) settings {
 	cfg.secure = cfg.trust.ForPeers(env, cfg.address, cfg.advertised)
 	cfg.network = env.Network
 	cfg.root = env.Directory("STORE_ROOT", "directory for the objects")
-	cfg.reserve = env.Number("DISK_RESERVE", 0, 0, "bytes that clients must leave free on the disk")
+	cfg.reserve = units.Size(env, "DISK_RESERVE", "0", 0,
+		"space that clients must leave free on the disk, such as 8GiB")
 
 	cfg.brokerURL = env.Required("RABBITMQ_SERVER", "URL of the broker, such as amqp://user:password@host:5672")
 	cfg.brokerPrefix = env.Optional("RABBITMQ_PREFIX", "prefix of exchange names, so that stores can share a broker")
 
-	cfg.orphanAge = env.Duration("ORPHAN_AGE", time.Hour, "how long a stored or leased shard is safe from removal")
+	cfg.orphanAge = units.Duration(env, "ORPHAN_AGE", "1h", "how long a stored or leased shard is safe from removal")
 
 	cfg.weight = env.Number("WEIGHT", heartbeat.BySize, 0,
 		"this disk's share of all shards; its size in GiB if not set, and 0 retires it")

@@ -23,6 +23,7 @@ import (
 	"gostore/chapter12/es/changes"
 	"gostore/chapter12/health/servers"
 	"gostore/chapter12/health/status"
+	"gostore/chapter12/internal/units"
 	"gostore/chapter12/journal"
 	"gostore/chapter12/maintenance/control"
 	"gostore/chapter12/maintenance/gc"
@@ -102,21 +103,23 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg.elasticsearch.TLS = cfg.trust.Servers
 	cfg.elasticsearch.Explain = cfg.trust.Explain
 	cfg.elasticsearch.Network = cfg.network
-	cfg.memoryLimit = env.Optional("GOMEMLIMIT", "memory to use; 1GiB, or half of the machine or container if less")
+	cfg.memoryLimit = env.Optional("GOMEMLIMIT",
+		"memory to use, as a whole number of MiB or GiB; 1GiB, or half of the machine or container if less")
 
-	cfg.gc.OrphanAge = env.Duration("ORPHAN_AGE", time.Hour, "how long a stored or leased shard is safe from removal")
-	cfg.gc.UploadAge = env.Duration("UPLOAD_AGE", 24*time.Hour, "how long an idle upload can be resumed")
+	cfg.gc.OrphanAge = units.Duration(env, "ORPHAN_AGE", "1h", "how long a stored or leased shard is safe from removal")
+	cfg.gc.UploadAge = units.Duration(env, "UPLOAD_AGE", "24h", "how long an idle upload can be resumed")
 	cfg.gc.KeepVersions = env.Number("KEEP_VERSIONS", 0, 1, "how many versions a name keeps; all if not set")
 	cfg.gc.Force = env.Number("MAINTENANCE_FORCE", 0, 1, "how many unexpected orphans a pass may remove in any case")
-	cfg.day = env.Duration("LIFECYCLE_DAY", 24*time.Hour, "length of a day in lifecycle rules; for tests")
+	cfg.day = units.Duration(env, "LIFECYCLE_DAY", "24h", "length of a day in lifecycle rules; for tests")
 
 	cfg.repair.MaxInterval = cfg.gc.OrphanAge
-	cfg.repair.DeadAge = env.Duration("DEAD_AGE", 15*time.Minute, "how long to wait for a data service that is down")
-	cfg.repair.RepairRate = env.Number("REPAIR_RATE", 32<<20, 128<<10, "bytes to repair per second and data service")
-	cfg.repair.MoveRate = env.Number("MOVE_RATE", 32<<20, 128<<10, "bytes to move per second and data service")
+	cfg.repair.DeadAge = units.Duration(env, "DEAD_AGE", "15m", "how long to wait for a data service that is down")
+	cfg.repair.RepairRate = units.Rate(env, "REPAIR_RATE", "32MiB", 128<<10,
+		"bytes to repair per second and data service")
+	cfg.repair.MoveRate = units.Rate(env, "MOVE_RATE", "32MiB", 128<<10, "bytes to move per second and data service")
 
-	cfg.scrub.Interval = env.Duration("SCAN_INTERVAL", 30*24*time.Hour, "time between the starts of two scans")
-	cfg.scrub.Rate = env.Number("SCAN_RATE", 8<<20, 1, "bytes to scan per second and data service")
+	cfg.scrub.Interval = units.Duration(env, "SCAN_INTERVAL", "30d", "time between the starts of two scans")
+	cfg.scrub.Rate = units.Rate(env, "SCAN_RATE", "8MiB", 1, "bytes to scan per second and data service")
 
 	return cfg
 }
