@@ -43,7 +43,7 @@ x-disk: &disk
   STORE_ROOT: /disk/store
   STORE_ROOT_MUST_EXIST: "1" # it is missing if the disk is not mounted
   # Clients must leave 8 GiB, and repairs 4 GiB. That is above the watermarks of OpenSearch, so deleting still works.
-  DISK_RESERVE: ${DISK_RESERVE:-8589934592}
+  DISK_RESERVE: ${DISK_RESERVE:-8GiB}
 
 x-accounts: &accounts
   <<: *servers

@@ -162,7 +162,8 @@ func reserveIsAboveWatermarks(t *testing.T, p *project) {
 
 	low := numberIn("opensearch", `watermark\.low=(\d+)gb`) << 30
 	for i := 1; i <= 6; i++ {
-		require.Greater(t, numberIn("data-"+strconv.Itoa(i), `DISK_RESERVE=(\d+)`)/2, low)
+		reserve := numberIn("data-"+strconv.Itoa(i), `DISK_RESERVE=(\d+)GiB`) << 30
+		require.Greater(t, reserve/2, low)
 	}
 }
 
