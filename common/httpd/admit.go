@@ -56,8 +56,7 @@ func takePermit(w http.ResponseWriter, r *http.Request, semaphore chan struct{})
 func needsPermit(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodHead, http.MethodDelete, http.MethodOptions:
-		// The header X-HTTP-Method-Override can turn a request with a body into a PATCH.
-		return r.ContentLength != 0
+		return false
 	default:
 		return true
 	}

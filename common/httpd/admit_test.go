@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strconv"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -57,17 +56,6 @@ func TestAdmit(t *testing.T) {
 			require.Equal(t, http.StatusServiceUnavailable, response.Code)
 			require.Equal(t, "1", response.Header().Get("Retry-After"))
 		}
-	})
-}
-
-// TestAdmitCountsBodies sends a DELETE with a body, which X-HTTP-Method-Override can turn into a
-// PATCH. It must wait.
-func TestAdmitCountsBodies(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		response := httptest.NewRecorder()
-		handler := Admit(0, http.NotFoundHandler(), slog.New(slog.DiscardHandler))
-		handler.ServeHTTP(response, httptest.NewRequest(http.MethodDelete, "/", strings.NewReader("body")))
-		require.Equal(t, http.StatusServiceUnavailable, response.Code)
 	})
 }
 

@@ -34,6 +34,12 @@ const (
 // listener must come from NewTLSListener. Only the rules of a Port limit connections and hosts.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler, stats *metrics.Set,
 	log *slog.Logger) error {
+	return serve(ctx, listener, withPortRules(handler), stats, log)
+}
+
+// serve is Serve for a handler that applies the rules of the Port itself.
+func serve(ctx context.Context, listener net.Listener, handler http.Handler, stats *metrics.Set,
+	log *slog.Logger) error {
 	// Requests outlive ctx, so that they can finish during the shutdown.
 	uploadsCtx, cancelUploads := context.WithCancel(context.WithoutCancel(ctx))
 	othersCtx, cancelOthers := context.WithCancel(context.WithoutCancel(ctx))
@@ -46,7 +52,6 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler, sta
 	}()
 
 	// A request passes through these from the last to the first.
-	handler = withPortRules(handler)
 	handler = withMetrics(handler, stats.HTTP())
 	handler = withLog(handler, log)
 	handler = withRequestID(handler)

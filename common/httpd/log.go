@@ -47,6 +47,7 @@ type recorder struct {
 
 	finishHeader func(http.Header) // if not nil, it runs just before the header is sent
 	deadline     time.Time         // of the whole transfer, or zero: see LimitTransfer
+	isTusHead    bool              // the request asks for the offset of an upload: see ServeTus
 
 	status   int          // 0 until the header has been written
 	sent     int64        // bytes of the response's body
@@ -56,6 +57,9 @@ type recorder struct {
 }
 
 func (rec *recorder) WriteHeader(status int) {
+	if rec.isTusHead {
+		status = finishTusHead(rec.Header(), status)
+	}
 	if status >= http.StatusOK { // 1xx responses are not final
 		rec.begin(status)
 	}

@@ -19,9 +19,7 @@ import (
 type Routes map[string]http.Handler
 
 func (routes Routes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	path := strings.TrimPrefix(r.URL.EscapedPath(), "/")
-	route, _, _ := strings.Cut(path, "/")
-
+	route := routeOf(r)
 	handler, ok := routes[route]
 	if !ok {
 		known := strings.Join(sortedKeys(routes), ", /")
@@ -32,6 +30,13 @@ func (routes Routes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	response := recorderOf(w)
 	response.handler = route
 	handler.ServeHTTP(response, r)
+}
+
+// routeOf returns the first segment of a request's path.
+func routeOf(r *http.Request) string {
+	path := strings.TrimPrefix(r.URL.EscapedPath(), "/")
+	route, _, _ := strings.Cut(path, "/")
+	return route
 }
 
 // SetRouteName sets the handler name that a request gets in the metrics.
@@ -91,11 +96,12 @@ func (handle Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // dropBodyHeaders prepares header for an error response. It deletes all fields that may describe
-// the body that was not sent. Only the request ID and the fields for CORS stay.
+// the body that was not sent. Only the request ID and the fields for CORS and tus stay.
 func dropBodyHeaders(header http.Header) {
 	for name := range header {
 		isForCORS := name == "Vary" || strings.HasPrefix(name, "Access-Control-")
-		if name != requestid.Header && !isForCORS {
+		isForTus := name == "Tus-Resumable" || name == "Upload-Expires"
+		if name != requestid.Header && !isForCORS && !isForTus {
 			delete(header, name)
 		}
 	}

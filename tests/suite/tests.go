@@ -318,6 +318,8 @@ func resumeTests() []Test {
 		{"UploadOfSeveralPieces", resuming(), uploadOfSeveralPieces, Shared},
 		{"TinyPatches", resuming(), tinyPatches, Shared},
 		{"MethodOverride", resuming(), methodOverride, Shared},
+		{"MethodOverrideAtCreation", resuming(), methodOverrideAtCreation, Shared},
+		{"TusErrors", resuming(), tusErrors, Shared},
 		{"UploadTooLarge", resuming(), uploadTooLarge, Shared},
 		{"UploadOfTheFuture", resuming(), uploadOfTheFuture, Shared},
 		{"UploadOfThePast", resuming(), uploadOfThePast, Shared},

@@ -145,5 +145,5 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	}
 	defer listener.Close()
 
-	return httpd.Serve(ctx, listener, httpd.CORS(cfg.origins, memory.Handler(routes)), stats, log)
+	return httpd.ServeTus(ctx, listener, httpd.CORS(cfg.origins, memory.Handler(routes)), stats, log)
 }

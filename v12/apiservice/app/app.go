@@ -345,7 +345,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers.Go(reporter.Run) // only now, because a heartbeat says that clients can connect
 
 	if !cfg.s3Address.IsSet() {
-		return httpd.Serve(ctx, listener, nativeAPI, stats, log)
+		return httpd.ServeTus(ctx, listener, nativeAPI, stats, log)
 	}
 
 	s3Listener, err := cfg.s3Address.Authenticated().Listen(cfg.secure)
@@ -356,7 +356,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	// If one server fails, the other stops too.
 	servers, serveCtx := errgroup.WithContext(ctx)
-	servers.Go(func() error { return httpd.Serve(serveCtx, listener, nativeAPI, stats, log) })
+	servers.Go(func() error { return httpd.ServeTus(serveCtx, listener, nativeAPI, stats, log) })
 	servers.Go(func() error { return httpd.Serve(serveCtx, s3Listener, s3API, stats, log) })
 	return servers.Wait()
 }

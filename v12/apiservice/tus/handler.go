@@ -47,14 +47,14 @@ func (s *Service) Creation() httpd.Methods {
 	}
 }
 
-// Handler serves /uploads/TOKEN.
+// Handler serves /uploads/TOKEN. Like Creation, it relies on httpd.ServeTus.
 func (s *Service) Handler() http.Handler {
-	return withMethodOverride(httpd.Methods{
+	return httpd.Methods{
 		http.MethodHead:    withTusVersion(s.head),
 		http.MethodPatch:   withTusVersion(s.patch),
 		http.MethodDelete:  withTusVersion(s.delete),
 		http.MethodOptions: options,
-	})
+	}
 }
 
 // create starts an upload. If the request has a body, create appends it.
@@ -107,12 +107,16 @@ func (s *Service) create(w http.ResponseWriter, r *http.Request) error {
 // added. The log line gets that version too.
 func setHeaders(w http.ResponseWriter, upload *objects.Upload) {
 	w.Header().Set("Upload-Offset", strconv.FormatInt(upload.Offset(), 10))
-	w.Header().Set("Upload-Expires", upload.Expires().UTC().Format(http.TimeFormat))
+	setExpiry(w, upload)
 
 	if number := upload.VersionNumber(); number > 0 {
 		w.Header().Set("X-Object-Version", strconv.FormatInt(number, 10))
 		httpd.AddLogAttrs(w, slog.Int64("size", upload.Size()), slog.Int64("version", number))
 	}
+}
+
+func setExpiry(w http.ResponseWriter, upload *objects.Upload) {
+	w.Header().Set("Upload-Expires", upload.Expires().UTC().Format(http.TimeFormat))
 }
 
 // head tells the client the offset to resume from. If all bytes have arrived but the version is
@@ -187,6 +191,7 @@ func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	protocol.LogChange(w, "TusAppend", upload.Name())
+	setExpiry(w, upload) // an error response has it too
 
 	if offset != upload.Offset() {
 		return upload.ConflictError(r.Context())

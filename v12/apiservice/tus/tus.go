@@ -2,7 +2,6 @@ package tus
 
 import (
 	"encoding/base64"
-	"errors"
 	"net/http"
 	"strconv"
 	"strings"
@@ -14,8 +13,6 @@ import (
 	"gostore/common/httpd"
 )
 
-const tusVersion = "1.0.0"
-
 // options handles OPTIONS requests, which do not need a Tus-Resumable header.
 func options(w http.ResponseWriter, r *http.Request) error {
 	// A browser's preflight gets here only if no origin is allowed. It must not fail, because a
@@ -26,63 +23,26 @@ func options(w http.ResponseWriter, r *http.Request) error {
 		httpd.AddLogField(w, "hint", hint)
 	}
 
-	w.Header().Set("Tus-Resumable", tusVersion)
-	w.Header().Set("Tus-Version", tusVersion)
+	w.Header().Set("Tus-Resumable", httpd.TusVersion)
+	w.Header().Set("Tus-Version", httpd.TusVersion)
 	w.Header().Set("Tus-Max-Size", strconv.FormatInt(objects.MaxPieces*objects.MaxPiece, 10))
 	w.Header().Set("Tus-Extension", "creation,creation-with-upload,expiration,termination")
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// withMethodOverride replaces the method of a request by the one in X-HTTP-Method-Override, because
-// some clients can only send POST.
-func withMethodOverride(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if method := r.Header.Get("X-HTTP-Method-Override"); method != "" {
-			r = r.WithContext(r.Context()) // a copy, so that the caller's request stays unchanged
-			r.Method = method
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// withTusVersion requires the protocol version in each request, and adds it to each response.
+// withTusVersion refuses a request for another version of the protocol.
 func withTusVersion(handle httpd.Handler) httpd.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		w.Header().Set("Tus-Resumable", tusVersion)
-
-		if r.Header.Get("Tus-Resumable") != tusVersion {
+		if r.Header.Get("Tus-Resumable") != httpd.TusVersion {
 			err := httpd.Errorf(http.StatusPreconditionFailed,
-				"send Tus-Resumable: %s (tus is the protocol of resumable uploads)", tusVersion)
-			err.Header = http.Header{"Tus-Resumable": {tusVersion}, "Tus-Version": {tusVersion}}
+				"send Tus-Resumable: %s (tus is the protocol of resumable uploads)", httpd.TusVersion)
+			err.Header = http.Header{"Tus-Version": {httpd.TusVersion}}
 			return err
 		}
 
-		if err := handle(w, r); err != nil {
-			return tusError(r.Method, err)
-		}
-		return nil
+		return handle(w, r)
 	}
-}
-
-// tusError adds the protocol version to an error response. For HEAD it turns 503 into 423, because
-// after a 503 tus-js-client would start a new upload.
-func tusError(method string, err error) error {
-	var original *httpd.Error
-	if !errors.As(err, &original) {
-		return err
-	}
-
-	response := *original // a copy, because other requests may share the original
-	response.Header = http.Header{"Tus-Resumable": {tusVersion}}
-	for key, values := range original.Header {
-		response.Header[key] = values
-	}
-	if method == http.MethodHead && original.Status == http.StatusServiceUnavailable {
-		response.Status = http.StatusLocked
-	}
-
-	return httpd.WithCause(&response, err)
 }
 
 // parseCreation returns the first record of an upload: the document that describes the object to

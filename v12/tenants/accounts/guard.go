@@ -31,7 +31,7 @@ func (d *Directory) Guard(next http.Handler, clockOffset func() clock.Offset) ht
 
 		admitted, err := d.admit(w, r, clockOffset())
 		if err != nil {
-			sendError(w, r, forTusClient(r, err))
+			sendError(w, r, err)
 			return
 		}
 
@@ -47,9 +47,6 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 
 // IsPublic reports whether a request to the native API needs no account.
 func IsPublic(r *http.Request) bool {
-	if r.Header.Get("X-HTTP-Method-Override") != "" {
-		return false // it may be a PATCH
-	}
 	return r.URL.EscapedPath() == "/healthz" || r.Method == http.MethodOptions
 }
 

@@ -150,9 +150,6 @@ func TestRightsInNativeAPI(t *testing.T) {
 
 // TestWaysAroundGuard has requests that only look as if they were allowed.
 func TestWaysAroundGuard(t *testing.T) {
-	disguised := nativeRequest("OPTIONS /uploads/token", "anonymous", "")
-	disguised.Header.Set("X-HTTP-Method-Override", "PATCH")
-
 	unsigned := nativeRequest("GET /objects/cat", "anonymous", "")
 	link := signer.PreSignV4(*unsigned, "root", "secret", "", "us-east-1", 600)
 	linkWithHeader := link.Clone(t.Context())
@@ -160,7 +157,6 @@ func TestWaysAroundGuard(t *testing.T) {
 
 	for name, r := range map[string]*http.Request{
 		"wrong secret":               nativeRequest("GET /objects/cat", "root", "a guess"),
-		"PATCH as OPTIONS":           disguised,
 		"presigned URL":              link,
 		"presigned URL and a header": linkWithHeader,
 	} {

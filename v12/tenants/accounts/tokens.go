@@ -45,16 +45,3 @@ func (d *Directory) authenticateToken(r *http.Request) (Account, signature.Signa
 	}
 	return account, signed, err
 }
-
-// forTusClient turns a 503 for the HEAD of an upload into 423, as package tus does. After a 503,
-// tus-js-client would start a new upload.
-func forTusClient(r *http.Request, err error) error {
-	asksForOffset := r.Method == http.MethodHead && isForUpload(r)
-	if !asksForOffset || !httpd.IsUnavailable(err) {
-		return err
-	}
-
-	locked := *httpd.AsError(err)
-	locked.Status = http.StatusLocked
-	return &locked
-}

@@ -60,7 +60,6 @@ func TestTokens(t *testing.T) {
 		time.Sleep(MaxAge + time.Second)
 		token := signed("a@example.com", "new")
 		require.Equal(t, http.StatusServiceUnavailable, statusForToken(d, http.MethodPatch, token))
-		require.Equal(t, http.StatusLocked, statusForToken(d, http.MethodHead, token))
 		require.Equal(t, http.StatusOK, statusForToken(d, http.MethodPatch, signed("root", "new")))
 	})
 }

@@ -76,14 +76,14 @@ func (s *Service) Creation() httpd.Methods {
 	}
 }
 
-// Handler serves /uploads/TOKEN.
+// Handler serves /uploads/TOKEN. Like Creation, it relies on httpd.ServeTus.
 func (s *Service) Handler() http.Handler {
-	return withMethodOverride(httpd.Methods{
+	return httpd.Methods{
 		http.MethodHead:    withTusVersion(s.head),
 		http.MethodPatch:   withTusVersion(s.patch),
 		http.MethodDelete:  withTusVersion(s.delete),
 		http.MethodOptions: options,
-	})
+	}
 }
 
 // create starts an upload. If the request has a body, create appends it.
@@ -203,6 +203,8 @@ func (s *Service) patch(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	upload.setHeaders(w) // an error response keeps Upload-Expires
+
 	if offset != upload.offset() {
 		return upload.conflictError(r.Context())
 	}
