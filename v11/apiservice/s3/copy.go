@@ -86,7 +86,7 @@ func (s *Service) addCopy(r *request, version, source es.Metadata) (es.Metadata,
 func (r *request) parseCopySource() (*request, error) {
 	escapedPath, rawQuery, _ := strings.Cut(r.Header.Get("X-Amz-Copy-Source"), "?")
 
-	path, err := url.PathUnescape(escapedPath)
+	path, err := url.QueryUnescape(escapedPath) // as in S3, + is a space
 	if err != nil {
 		return nil, errMalformedSource()
 	}
@@ -121,7 +121,7 @@ func (s *Service) findSource(w http.ResponseWriter, sourceRequest *request) (es.
 
 	source, err := s.findVersion(sourceRequest)
 	if err != nil {
-		return es.Metadata{}, err
+		return es.Metadata{}, explainPlus(sourceRequest.Header, err)
 	}
 	if _, err := source.BlobHash(); err != nil { // its metadata is corrupt
 		return es.Metadata{}, err
@@ -134,6 +134,21 @@ func (s *Service) findSource(w http.ResponseWriter, sourceRequest *request) (es.
 		w.Header().Set("X-Amz-Copy-Source-Version-Id", buckets.IDOf(source))
 	}
 	return source, nil
+}
+
+// explainPlus adds a likely cause to the error for a missing source: the client has not escaped a
+// plus sign in its key.
+func explainPlus(header http.Header, err error) error {
+	s3Err, status := toS3Error(err)
+	if status != http.StatusNotFound || !strings.Contains(header.Get("X-Amz-Copy-Source"), "+") {
+		return err
+	}
+
+	return &Error{
+		Code:    s3Err.Code,
+		Message: s3Err.Message + ". In X-Amz-Copy-Source, + is a space: write a plus sign as %2B",
+		Header:  s3Err.Header,
+	}
 }
 
 // authorizeSource loads r.settings, and checks that the bucket exists and has the expected owner.
