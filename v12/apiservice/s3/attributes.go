@@ -83,7 +83,7 @@ func checksumAttribute(version es.Metadata) *checksum {
 type objectParts struct {
 	PartsCount           int
 	PartNumberMarker     int
-	NextPartNumberMarker int
+	NextPartNumberMarker int `xml:",omitempty"`
 	MaxParts             int
 	IsTruncated          bool
 	Parts                []objectPart `xml:"Part"`
@@ -120,12 +120,15 @@ func (s *Service) partsAttribute(r *request, version es.Metadata) (*objectParts,
 	}
 
 	page := &objectParts{
-		PartsCount:           len(sizes),
-		PartNumberMarker:     skip,
-		NextPartNumberMarker: end,
-		MaxParts:             limit,
-		IsTruncated:          end < len(sizes),
+		PartsCount:       len(sizes),
+		PartNumberMarker: skip,
+		MaxParts:         limit,
+		IsTruncated:      end < len(sizes),
 	}
+	if page.IsTruncated {
+		page.NextPartNumberMarker = end
+	}
+
 	for i, sum := range sums {
 		part := objectPart{PartNumber: skip + i + 1, Size: sizes[skip+i], checksum: sum}
 		page.Parts = append(page.Parts, part)

@@ -280,7 +280,7 @@ type listPartsResult struct {
 	Owner                *owner
 	StorageClass         string
 	PartNumberMarker     int
-	NextPartNumberMarker int
+	NextPartNumberMarker int `xml:",omitempty"` // some clients continue as long as there is one
 	MaxParts             int
 	IsTruncated          bool
 	ChecksumAlgorithm    string       `xml:",omitempty"`
@@ -332,6 +332,7 @@ func (s *Service) listParts(w http.ResponseWriter, r *request) error {
 		ChecksumType:      upload.Headers[checksumTypeHeader],
 	}
 
+	lastListed := 0
 	for number := after + 1; number <= maxParts; number++ {
 		part, found := stored[number]
 		if !found {
@@ -339,10 +340,10 @@ func (s *Service) listParts(w http.ResponseWriter, r *request) error {
 		}
 		if len(result.Parts) == limit {
 			result.IsTruncated = true
+			result.NextPartNumberMarker = lastListed
 			break
 		}
 
-		result.NextPartNumberMarker = number
 		result.Parts = append(result.Parts, listedPart{
 			PartNumber:   number,
 			LastModified: buckets.Modified(part).Format(timeFormat),
@@ -350,6 +351,7 @@ func (s *Service) listParts(w http.ResponseWriter, r *request) error {
 			Size:         part.Size,
 			checksum:     checksumOf(part),
 		})
+		lastListed = number
 	}
 	return sendXML(w, result)
 }
