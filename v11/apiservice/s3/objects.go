@@ -279,8 +279,10 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) error {
 	}
 	r.overrideHeaders(w.Header())
 
+	isEmptyPart := false
 	if partNumber != noPart {
-		if err := r.setRangeToPart(w, version, partNumber); err != nil {
+		isEmptyPart, err = r.setRangeToPart(w, version, partNumber)
+		if err != nil {
 			return err
 		}
 	}
@@ -288,7 +290,7 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
-	if r.Method == http.MethodHead {
+	if r.Method == http.MethodHead || isEmptyPart {
 		return objects.Head(w, r.Request, withETag(version))
 	}
 	return s.Objects.Serve(w, r.Request, withETag(version))

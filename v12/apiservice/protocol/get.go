@@ -35,6 +35,14 @@ func Serve(w http.ResponseWriter, r *http.Request, store *objects.Service, versi
 	})
 }
 
+// ServeEmpty is like Serve, for a request that selects no byte of the version.
+func ServeEmpty(w http.ResponseWriter, r *http.Request, version es.Metadata) error {
+	if err := CheckConditions(r.Header, version); err != nil {
+		return handleUnmetCondition(w, err)
+	}
+	return nil
+}
+
 // send writes content as the body of a response. Each write has its own deadline, so it must be short.
 func send(w http.ResponseWriter, r *http.Request, content io.Reader) error {
 	if inMemory, ok := content.(*bytes.Reader); ok { // io.Copy would write it all at once

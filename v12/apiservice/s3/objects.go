@@ -250,8 +250,10 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
+	isEmptyPart := false
 	if partNumber != noPart {
-		if err := r.setRangeToPart(w, version, partNumber); err != nil {
+		isEmptyPart, err = r.setRangeToPart(w, version, partNumber)
+		if err != nil {
 			return err
 		}
 	}
@@ -259,6 +261,9 @@ func (s *Service) getObject(w http.ResponseWriter, r *request) error {
 		return err
 	}
 
+	if isEmptyPart {
+		return protocol.ServeEmpty(w, r.Request, withETag(version))
+	}
 	return protocol.Serve(w, r.Request, s.Objects, withETag(version))
 }
 

@@ -46,9 +46,11 @@ func (r *request) parsePartNumber() (int, error) {
 
 // setRangeToPart turns a request for a part into a request for its range of bytes, and tells the
 // client how many parts there are. An object that was not uploaded in parts has one part.
-func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, number int) error {
+//
+// No range can describe an empty part. For that, it sets Content-Length instead, and reports it.
+func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, number int) (isEmpty bool, err error) {
 	if r.Header.Get("Range") != "" {
-		return refuse("InvalidRequest", "a request can have a range or a partNumber, not both")
+		return false, refuse("InvalidRequest", "a request can have a range or a partNumber, not both")
 	}
 
 	sizes := buckets.PartSizes(version)
@@ -58,15 +60,13 @@ func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, num
 		w.Header().Set("X-Amz-Mp-Parts-Count", strconv.Itoa(len(sizes)))
 	}
 	if number > len(sizes) {
-		return refuse("InvalidPartNumber", "the object has %d parts", len(sizes))
+		return false, refuse("InvalidPartNumber", "the object has %d parts", len(sizes))
 	}
 
 	size := sizes[number-1]
-	if size <= 0 { // a range cannot be empty
-		if version.Size > 0 {
-			return refuse("InvalidRange", "part %d is empty", number)
-		}
-		return nil // the object is empty too, so send it without a range
+	if size <= 0 {
+		w.Header().Set("Content-Length", "0")
+		return true, nil
 	}
 
 	var start int64
@@ -74,7 +74,7 @@ func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, num
 		start += earlierSize
 	}
 	r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", start, start+size-1))
-	return nil
+	return false, nil
 }
 
 // The checksums of 10,000 parts would make a version too large. So they are stored as one more
