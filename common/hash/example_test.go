@@ -1,6 +1,7 @@
 package hash_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,11 +26,11 @@ func ExampleFromHeader() {
 	fmt.Println(announced == hash.Of([]byte("this is object test3")), err)
 
 	_, err = hash.FromHeader(http.Header{"Digest": {"SHA-256=incorrecthash"}})
-	fmt.Println(err)
+	fmt.Println(errors.Is(err, hash.ErrInvalid))
 
 	// Output:
 	// true <nil>
-	// header Digest: invalid SHA-256: "incorrecthash" is not 44 characters of base64 (RFC 4648, section 4)
+	// true
 }
 
 // A Reader never returns the last bytes of wrong content.

@@ -101,6 +101,24 @@ func TestFromBadHeader(t *testing.T) {
 	}
 }
 
+// TestDigestAsTyped has digests as a beginner makes them. The error must say how to make one.
+func TestDigestAsTyped(t *testing.T) {
+	sum := Of([]byte("hello"))
+
+	for _, digest := range []string{
+		"SHA-256=" + sum.Hex(),
+		"SHA-256=" + sum.Hex() + "  hello.txt",
+		"SHA-256= " + sum.String(),
+		"SHA256=" + sum.String(),
+		sum.Hex(),
+	} {
+		for _, name := range []string{"Digest", "Repr-Digest"} {
+			_, err := FromHeader(http.Header{name: {digest}})
+			require.ErrorContains(t, err, "openssl dgst -sha256 -binary FILE | base64", "%s: %s", name, digest)
+		}
+	}
+}
+
 func TestSetHeader(t *testing.T) {
 	header := http.Header{}
 	SetHeader(header, mustParse(t, helloHash))

@@ -54,7 +54,7 @@ func announcedHashes(header http.Header) ([]Hash, error) {
 
 			sum, err := parseQuoted(value, field.quote)
 			if err != nil {
-				return nil, fmt.Errorf("header %s: %w", field.name, err)
+				return nil, fmt.Errorf("header %s: %w: %s", field.name, err, howTo)
 			}
 			hashes = append(hashes, sum)
 		}

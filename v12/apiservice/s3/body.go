@@ -70,16 +70,14 @@ func (r *request) newVerifyingBody(source io.Reader, versionHeaders map[string]s
 			payload.Size, int64(maxPutSize))
 	}
 
-	wantMD5 := r.Header.Get("Content-Md5")
-	_, hasMD5 := r.Header["Content-Md5"] // also true if it is empty
-	if hasMD5 && !isBase64OfSize(wantMD5, md5.Size) {
-		return nil, refuse("InvalidDigest", "Content-MD5: %.80q is not an MD5 in base64", wantMD5)
+	if err := checkContentMD5(r.Header); err != nil {
+		return nil, err
 	}
 
 	body := &verifyingBody{
 		Payload:        payload,
 		sizeIsLimit:    r.form != nil,
-		wantMD5:        wantMD5,
+		wantMD5:        r.Header.Get("Content-Md5"),
 		trailerName:    r.Header.Get(trailerHeader),
 		versionHeaders: versionHeaders,
 	}
@@ -222,7 +220,7 @@ func (b *verifyingBody) compareChecksum(name, got string) error {
 	case want == "":
 		return nil // a checksum is optional
 	case len(want) != len(got):
-		return refuse("InvalidRequest", "%s: %.80q is not a checksum of that kind in base64", name, want)
+		return errNotBase64("InvalidRequest", name, want)
 	case want != got:
 		return refuse("BadDigest", "%s is %s, but the content has %s", name, want, got)
 	}
@@ -289,6 +287,9 @@ func (r *request) verifySmallBody(payload *signature.Payload, content []byte) er
 		want = payload.Trailer.Get(checksumPrefix + algorithm)
 	}
 
+	if err := checkContentMD5(r.Header); err != nil {
+		return err
+	}
 	if err := verifyChecksum("Md5", r.Header.Get("Content-Md5"), content); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"context"
+	"crypto/md5"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/xml"
@@ -44,6 +45,23 @@ func base64Sum(hasher hash.Hash) string {
 func isBase64OfSize(text string, size int) bool {
 	decoded, err := base64.StdEncoding.DecodeString(text)
 	return err == nil && len(decoded) == size
+}
+
+// errNotBase64 refuses the malformed checksum in a header or a trailer. It may well come from a
+// program such as md5sum.
+func errNotBase64(code, name, value string) error {
+	return refuse(code, "%s: %.80q is not a checksum of that kind in base64. "+
+		"To convert hexadecimal digits: echo DIGITS | xxd -r -p | base64 | tr -d '\\n'", name, value)
+}
+
+// checkContentMD5 refuses a malformed header Content-MD5. There may be none.
+func checkContentMD5(header http.Header) error {
+	value := header.Get("Content-Md5")
+	_, isPresent := header["Content-Md5"] // also true if it is empty
+	if isPresent && !isBase64OfSize(value, md5.Size) {
+		return errNotBase64("InvalidDigest", "Content-MD5", value)
+	}
+	return nil
 }
 
 // withoutPartCount removes the suffix of a composite checksum, such as "-3".
@@ -93,8 +111,7 @@ func parseChecksum(header http.Header) (algorithm, value string, err error) {
 		return "", "", refuse("InvalidRequest", "the checksum algorithm %.40q is not known: use CRC32", algorithm)
 	}
 	if inHeader && !isBase64OfSize(withoutPartCount(value), newHash(algorithm).Size()) {
-		return "", "", refuse("InvalidRequest", "%s%s is not a checksum of that kind in base64",
-			checksumPrefix, algorithm)
+		return "", "", errNotBase64("InvalidRequest", checksumPrefix+algorithm, value)
 	}
 	return algorithm, value, nil
 }
