@@ -14,14 +14,19 @@ type xmlBody interface {
 }
 
 // decodeXML decodes a client's document into target.
-func decodeXML(content []byte, target xmlBody) error {
+func decodeXML(document []byte, target xmlBody) error {
+	content, err := decodeText(document)
+	if err != nil {
+		return errMalformedXML(err)
+	}
+
 	if err := checkXML(content); err != nil {
 		return err
 	}
 	if err := checkKeysInXML(content); err != nil {
 		return err
 	}
-	if err := xml.Unmarshal(content, target); err != nil {
+	if err := newXMLDecoder(content).Decode(target); err != nil {
 		return errMalformedXML(err)
 	}
 	return target.refuseUnknown()
@@ -52,7 +57,7 @@ func checkXML(content []byte) error {
 		}
 	}
 
-	decoder := xml.NewDecoder(bytes.NewReader(content))
+	decoder := newXMLDecoder(content)
 	return checkChildren(decoder, "", 0)
 }
 
@@ -133,7 +138,7 @@ func checkToken(token xml.Token, parent string) error {
 			}
 		}
 	case xml.CharData:
-		text := bytes.Trim(token, " \t\r\n\uFEFF") // .NET begins with a byte order mark
+		text := bytes.Trim(token, " \t\r\n")
 		if len(text) == 0 {
 			return nil
 		}

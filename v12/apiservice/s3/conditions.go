@@ -78,7 +78,11 @@ func (c fieldCondition) allows(value string) bool {
 //
 //	{"expiration": "2026-12-24T12:00:00Z", "conditions": [{"bucket": "photos"}, ["starts-with", "$key", "alice/"]]}
 func parseFormPolicy(encoded string) (formPolicy, error) {
-	text, err := base64.StdEncoding.DecodeString(encoded)
+	document, err := base64.StdEncoding.DecodeString(encoded)
+	if err != nil {
+		return formPolicy{}, errMalformedFormPolicy()
+	}
+	text, err := decodeText(document)
 	if err != nil {
 		return formPolicy{}, errMalformedFormPolicy()
 	}

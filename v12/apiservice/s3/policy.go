@@ -100,9 +100,13 @@ func matchesAny(patterns []string, text string) bool {
 }
 
 func (s *Service) putPolicy(w http.ResponseWriter, r *request) error {
-	text, err := r.readSmallBody(w, maxPolicySize)
+	document, err := r.readSmallBody(w, maxPolicySize)
 	if err != nil {
 		return err
+	}
+	text, err := decodeText(document)
+	if err != nil {
+		return refuse("MalformedPolicy", "%v: send the policy in UTF-8", err)
 	}
 
 	if err := checkPolicy(text, r.bucket); err != nil {

@@ -40,7 +40,12 @@ func (completeUploadBody) roots() string {
 }
 
 // decodeXML decodes a client's document into target.
-func decodeXML(content []byte, target xmlBody) error {
+func decodeXML(document []byte, target xmlBody) error {
+	content, err := decodeText(document)
+	if err != nil {
+		return errMalformedXML(err)
+	}
+
 	if err := checkXML(content); err != nil {
 		return err
 	}
@@ -50,7 +55,7 @@ func decodeXML(content []byte, target xmlBody) error {
 	if err := checkKeysInXML(content); err != nil {
 		return err
 	}
-	if err := xml.Unmarshal(content, target); err != nil {
+	if err := newXMLDecoder(content).Decode(target); err != nil {
 		return errMalformedXML(err)
 	}
 	return target.refuseUnknown()
@@ -85,14 +90,14 @@ func checkXML(content []byte) error {
 		}
 	}
 
-	decoder := xml.NewDecoder(bytes.NewReader(content))
+	decoder := newXMLDecoder(content)
 	return checkChildren(decoder, "", 0)
 }
 
 // checkRoot refuses a document that is meant for another operation. xml.Unmarshal accepts any root,
 // so an empty LegalHold would end a retention, for example.
 func checkRoot(content []byte, roots string) error {
-	root, err := nextChild(xml.NewDecoder(bytes.NewReader(content)), "")
+	root, err := nextChild(newXMLDecoder(content), "")
 	if err != nil {
 		return errMalformedXML(err)
 	}
@@ -181,7 +186,7 @@ func checkToken(token xml.Token, parent string) error {
 			}
 		}
 	case xml.CharData:
-		text := bytes.Trim(token, " \t\r\n\uFEFF") // .NET begins with a byte order mark
+		text := bytes.Trim(token, " \t\r\n")
 		if len(text) == 0 {
 			return nil
 		}

@@ -64,7 +64,7 @@ func isForbiddenInXML(c rune) bool {
 // checkKeysInXML refuses a well-formed document if xml.Unmarshal would change a key or a prefix in
 // it. The store would otherwise delete other objects than the client means.
 func checkKeysInXML(content []byte) error {
-	decoder := xml.NewDecoder(bytes.NewReader(content))
+	decoder := newXMLDecoder(content)
 	inKey := false
 	for {
 		start := decoder.InputOffset()
