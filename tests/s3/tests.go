@@ -17,10 +17,10 @@ import (
 func Tests() []suite.Test {
 	withRootKey := slices.Concat(objectTests(), deletionTests(), accessTests(), requestTests(), partTests(),
 		viewerTests(), refusalTests(), faultTests(), bucketTests(), keyTests(), timeTests(), splitTests(),
-		versioningChangeTests())
+		versioningChangeTests(), clientTests())
 	rest := slices.Concat(accountTests(), permissionTests(), policyTests(), formTests(), tagTests(),
 		attributeTests(), lifecycleTests(), operatorTests(), pieceTests(), restTests(), hopelessTests(), quotaTests(),
-		lockTests(), defaultTests(), trailerTests(), givenUpTests(), changeTests(), logTests())
+		lockTests(), defaultTests(), trailerTests(), givenUpTests(), changeTests(), logTests(), clientTestsOfChapter12())
 
 	return slices.Concat(suite.Since(10, withRootKey), suite.Between(10, 11, leftOutTests()), suite.Since(12, rest))
 }

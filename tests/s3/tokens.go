@@ -43,7 +43,8 @@ func uploadEndsWithAccount(t *testing.T, s *suite.Store) {
 	require.Equal(t, "403", outcome(finish()))
 
 	for _, method := range []string{"PATCH", "HEAD", "DELETE"} {
-		nobody.Want(t, "403", method+" "+upload, "", patchAt("2")...)
+		got := nobody.Want(t, "403", method+" "+upload, "", patchAt("2")...)
+		require.Equal(t, "1.0.0", got.Header.Get("Tus-Resumable"))
 	}
 	for _, method := range []string{"POST", "GET", "OPTIONS"} {
 		nobody.Want(t, "403", method+" "+upload, "dy", patchAt("2", "X-HTTP-Method-Override", "PATCH")...)
