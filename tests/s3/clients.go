@@ -233,6 +233,7 @@ func s3EncodingsOfXML(t *testing.T, s *suite.Store) {
 	b.RequireBody(t, inGBK, "body")
 
 	u.Want(t, "400 MalformedXML", "POST ?delete", deletion("us-ascii", "a\rb")) // the other checks still apply
+	require.Contains(t, Field(u.Want(t, "400 MalformedXML", "POST ?delete", "\uFEFF"), "Message"), "empty")
 }
 
 // s3EncodingsOfPolicies sends the policies of a bucket and of a form with byte order marks.
@@ -247,6 +248,9 @@ func s3EncodingsOfPolicies(t *testing.T, s *suite.Store) {
 		require.Equal(t, policy, string(u.Want(t, "200", "GET ?policy", "").Body))
 		u.stranger().Want(t, "200", "GET /猫", "")
 	}
+
+	got := u.Want(t, "400 MalformedPolicy", "PUT ?policy", "\uFEFF{\r\n\"Version\": \"2012-10-17\",\r\n}")
+	require.Contains(t, Field(got, "Message"), "line 3 breaks the syntax of JSON")
 
 	now := time.Now().UTC()
 	form := u.signForm(now, now.Add(time.Hour), "")

@@ -170,6 +170,9 @@ func isAboutSchema(attribute xml.Name) bool {
 }
 
 func errMalformedXML(err error) error {
+	if err == io.EOF {
+		return refuse("MalformedXML", "the body is empty, or has no XML element")
+	}
 	if strings.Contains(err.Error(), "illegal character code") {
 		return refuse("MalformedXML", "%.200v: delete a key with such a character by a DELETE of its own", err)
 	}

@@ -271,9 +271,21 @@ func checkJSON(text []byte) error {
 
 	var value json.RawMessage
 	if err := json.Unmarshal(text, &value); err != nil {
-		return err
+		return withLineNumber(err, text)
 	}
 	return checkUniqueFields(json.NewDecoder(bytes.NewReader(value)))
+}
+
+// withLineNumber adds to a syntax error where in text it is.
+func withLineNumber(err error, text []byte) error {
+	syntaxErr, ok := errors.AsType[*json.SyntaxError](err)
+	if !ok {
+		return err
+	}
+
+	end := min(int(syntaxErr.Offset), len(text))
+	line := 1 + bytes.Count(text[:end], []byte("\n"))
+	return fmt.Errorf("line %d breaks the syntax of JSON: %w", line, err)
 }
 
 // checkUniqueFields reads one value, and returns an error if any object in it repeats a field.
