@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -119,8 +118,8 @@ func s3LastAttributesHaveNoMarker(t *testing.T, s *suite.Store) {
 	require.NotContains(t, string(page("2").Body), "<Next")
 }
 
-// s3EmptyParts reads objects by part numbers, as the transfer manager of AWS's SDK for Go does. Every part that the
-// store counts must be readable, even if it is empty.
+// s3EmptyParts reads objects by part numbers. The transfer manager of AWS's SDK for Go hangs if the count includes an
+// empty part after others. A client that knows of that part, as from the ETag, must still be able to read it.
 func s3EmptyParts(t *testing.T, s *suite.Store) {
 	u := NewBucket(t, s).Owner(t, 0)
 
@@ -129,8 +128,10 @@ func s3EmptyParts(t *testing.T, s *suite.Store) {
 		u.Want(t, "200", "POST "+upload, complete)
 		u.requireEmptyLastPart(t, key, len(parts))
 
-		last := u.Want(t, "200", fmt.Sprint("HEAD ", key, "?partNumber=", len(parts)), "")
-		require.Equal(t, strconv.Itoa(len(parts)), last.Header.Get("X-Amz-Mp-Parts-Count"))
+		first, err := u.Do(t.Context(), http.MethodGet, key+"?partNumber=1", "")
+		require.NoError(t, err)
+		require.True(t, parts[0] == string(first.Body), "the first part of %s differs", key)
+		require.Equal(t, "1", first.Header.Get("X-Amz-Mp-Parts-Count"))
 	}
 
 	u.Want(t, "200", "PUT /plain", "")

@@ -47,7 +47,7 @@ func (r *request) parsePartNumber() (int, error) {
 // setRangeToPart turns a request for a part into a request for its range of bytes, and tells the
 // client how many parts there are. An object that was not uploaded in parts has one part.
 //
-// No range can describe an empty part. For that, it sets Content-Length instead, and reports it.
+// No range can describe an empty part, so the caller must then respond without a body.
 func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, number int) (isEmpty bool, err error) {
 	if r.Header.Get("Range") != "" {
 		return false, refuse("InvalidRequest", "a request can have a range or a partNumber, not both")
@@ -57,7 +57,7 @@ func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, num
 	if sizes == nil {
 		sizes = []int64{version.Size}
 	} else {
-		w.Header().Set("X-Amz-Mp-Parts-Count", strconv.Itoa(len(sizes)))
+		w.Header().Set("X-Amz-Mp-Parts-Count", strconv.Itoa(partsToDownload(sizes)))
 	}
 	if number > len(sizes) {
 		return false, refuse("InvalidPartNumber", "the object has %d parts", len(sizes))
@@ -75,6 +75,16 @@ func (r *request) setRangeToPart(w http.ResponseWriter, version es.Metadata, num
 	}
 	r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", start, start+size-1))
 	return false, nil
+}
+
+// partsToDownload returns how many parts a client must read to get the whole object. It does not
+// count an empty part after others, at which the transfer manager of AWS's SDK for Go hangs.
+func partsToDownload(sizes []int64) int {
+	count := len(sizes)
+	if count > 1 && sizes[count-1] == 0 {
+		return count - 1
+	}
+	return count
 }
 
 // The checksums of 10,000 parts would make a version too large. So they are stored as one more
