@@ -41,18 +41,15 @@ func (d *Dir) Free() (int64, error) {
 		return 0, err
 	}
 
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(d.objects, &fs); err != nil {
-		return 0, fmt.Errorf("statfs %s: %w", d.objects, err)
+	space, err := SpaceAt(d.objects)
+	if err != nil {
+		return 0, err
 	}
 
-	hasInodeLimit := fs.Files > 0 // btrfs, for example, has none
-	if hasInodeLimit && fs.Ffree <= reserveInodes {
+	if !space.hasMoreInodesThan(reserveInodes) {
 		return 0, nil
 	}
-
-	free := int64(fs.Bavail) * int64(fs.Bsize) //nolint:unconvert // the types differ between systems
-	return max(free-reserveBytes, 0), nil
+	return max(space.Available-reserveBytes, 0), nil
 }
 
 // Writable returns an error if the process may not create files, or if the root is gone. It is

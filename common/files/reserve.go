@@ -18,14 +18,13 @@ func (d *Dir) CreateInReserve(size int64) (*Temp, error) {
 		return d.Create(size) // returns the reason
 	}
 
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(d.objects, &fs); err != nil {
+	space, err := SpaceAt(d.objects)
+	if err != nil {
 		return d.Create(size) // returns the reason
 	}
 
-	free := int64(fs.Bavail) * int64(fs.Bsize) //nolint:unconvert // the types differ between systems
-	outOfSpace := free-minFreeBytes < size
-	outOfInodes := fs.Files > 0 && fs.Ffree <= minFreeInodes // Files is 0 if there is no limit
+	outOfSpace := space.Available-minFreeBytes < size
+	outOfInodes := !space.hasMoreInodesThan(minFreeInodes)
 	if outOfSpace || outOfInodes {
 		return nil, fmt.Errorf("file of %d bytes does not fit into the reserve: %w", size, syscall.ENOSPC)
 	}

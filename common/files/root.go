@@ -79,11 +79,21 @@ func (d *Dir) emptyTemp() error {
 // doing so.
 func (d *Dir) syncAfterCrash() error {
 	err := d.syncDirs()
+	if isUnsupported(err) && d.Writable() == nil { // a read-only file system needs no fsync
+		return fmt.Errorf("its file system cannot fsync a directory, so a crash could lose new files: "+
+			"use a local one, such as ext4 or XFS, or a Docker volume instead of a shared folder: %w", err)
+	}
+
 	err = d.noteFailure(err)
 	if d.Failure() != nil {
 		return nil // a disk that has failed still serves reads
 	}
 	return err
+}
+
+// isUnsupported reports whether an fsync has failed because the file system does not have that call.
+func isUnsupported(err error) bool {
+	return errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)
 }
 
 // Close unlocks the root. Open files stay usable.

@@ -10,7 +10,7 @@ import (
 
 // Tests lists the tests. The linter reports an unlisted test as unused.
 func Tests() []suite.Test {
-	return slices.Concat(suite.Since(11, moveTests()), suite.Since(12, hostTests()))
+	return slices.Concat(suite.Since(11, moveTests()), suite.Since(12, productTests()))
 }
 
 func moveTests() []suite.Test {
@@ -46,7 +46,7 @@ func moveTests() []suite.Test {
 	}
 }
 
-func hostTests() []suite.Test {
+func productTests() []suite.Test {
 	return []suite.Test{
 		{Name: "HostsBecomeDomains", Run: hostsBecomeDomains, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "HostOfEachDisk", Run: hostOfEachDisk, Needs: suite.OwnStore | suite.Simulated},
@@ -54,5 +54,6 @@ func hostTests() []suite.Test {
 		{Name: "OneHost", Run: oneHost, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "TwoHosts", Run: twoHosts, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "UnevenHosts", Run: unevenHosts, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "InflatedWeightsMoveNothing", Run: inflatedWeightsMoveNothing, Needs: suite.OwnStore},
 	}
 }

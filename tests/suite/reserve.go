@@ -4,11 +4,11 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/files"
 	"gostore/tools/cluster"
 )
 
@@ -38,9 +38,9 @@ func NewDisk(t *testing.T, mib int) string {
 // FreeBytes returns how much space the file system of dir has left.
 func FreeBytes(t *testing.T, dir string) int64 {
 	t.Helper()
-	var disk syscall.Statfs_t
-	require.NoError(t, syscall.Statfs(dir, &disk))
-	return int64(disk.Bavail) * int64(disk.Bsize) //nolint:unconvert // the types differ between systems
+	space, err := files.SpaceAt(dir)
+	require.NoError(t, err)
+	return space.Available
 }
 
 // LeaveFree resizes a ballast file on the disk of each data service, so that this many bytes are free.

@@ -2,7 +2,8 @@ package elastic
 
 import (
 	"path/filepath"
-	"syscall"
+
+	"gostore/common/files"
 )
 
 // diskSettings says that this server has no watermarks: it writes until its disk is full.
@@ -12,16 +13,15 @@ func (s *Server) diskSettings(*call) (any, error) {
 
 // diskStats measures the file system of the log.
 func (s *Server) diskStats(*call) (any, error) {
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(filepath.Dir(s.store.log.file.Name()), &fs); err != nil {
+	space, err := files.SpaceAt(filepath.Dir(s.store.log.file.Name()))
+	if err != nil {
 		return nil, err
 	}
 
-	blockSize := uint64(fs.Bsize)
 	disk := object{
-		"total_in_bytes":     fs.Blocks * blockSize,
-		"free_in_bytes":      fs.Bfree * blockSize,
-		"available_in_bytes": fs.Bavail * blockSize,
+		"total_in_bytes":     space.Size,
+		"free_in_bytes":      space.Size - space.Used,
+		"available_in_bytes": space.Available,
 	}
 	node := object{"name": "embedded", "roles": []string{"data", "master"}, "fs": object{"data": []object{disk}}}
 	return object{"nodes": object{"embedded": node}}, nil

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"syscall"
 	"time"
 
+	"gostore/common/files"
 	"gostore/common/rabbitmq"
 )
 
@@ -88,13 +88,11 @@ func IsValidDomain(name string) bool {
 // Without a domain, the data service is a failure domain of its own.
 func Identity(id, root string, weight int64, domain string) (string, error) {
 	if weight == BySize {
-		var disk syscall.Statfs_t
-		if err := syscall.Statfs(root, &disk); err != nil {
-			return "", fmt.Errorf("statfs %s: %w", root, err)
+		disk, err := files.SpaceAt(root)
+		if err != nil {
+			return "", err
 		}
-
-		size := disk.Blocks * uint64(disk.Bsize)
-		weight = max(int64(size/bytesPerGiB), 1) // with 0, the disk would get no shards
+		weight = max(disk.Size/bytesPerGiB, 1) // with 0, the disk would get no shards
 	}
 
 	if domain == "" {

@@ -63,6 +63,8 @@ type Beat struct {
 	Free   int64 // bytes that clients may still use
 	IsOurs bool  // the disk is bound to this store, or STORE_ID names it
 
+	Inflation int64 // the factor by which releases before 2.0 overstated the weight, if above 1
+
 	Probed time.Time // the disk was probed no earlier, and Free is from then or later
 
 	sender         string    // changes with the process, and with its connection
@@ -80,14 +82,19 @@ func (b Beat) IsRetiring() bool {
 
 // Differs reports whether member, the entry for this data service in the cluster map, is outdated.
 func (b Beat) Differs(member placement.Change) bool {
-	tolerance := member.Weight / 10 // the size of some file systems varies a little
-	difference := b.Weight - member.Weight
-	if difference > tolerance || difference < -tolerance {
+	if !b.hasAbout(member.Weight) && !b.IsInflatedIn(member) {
 		return true
 	}
 
 	getsShards := b.Weight > 0
 	return getsShards && b.Domain != member.Domain
+}
+
+// hasAbout reports whether the data service has about this weight.
+func (b Beat) hasAbout(weight int64) bool {
+	tolerance := weight / 10 // the size of some file systems varies a little
+	difference := b.Weight - weight
+	return -tolerance <= difference && difference <= tolerance
 }
 
 // NewMonitor returns a monitor that listens while broker runs.

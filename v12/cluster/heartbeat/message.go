@@ -8,12 +8,12 @@ import (
 	"gostore/common/rabbitmq"
 )
 
-// A heartbeat is the text "ADDRESS FREE ID WEIGHT DOMAIN COUNTER FREE_FOR_REPAIRS FORMAT". In any format,
-// it begins with an address and a number.
+// A heartbeat is the text "ADDRESS FREE ID WEIGHT DOMAIN COUNTER FREE_FOR_REPAIRS FORMAT INFLATION".
+// The last field may be missing. In any format, it begins with an address and a number.
 
 // maxMessage is the maximum length of a heartbeat, in bytes. A DNS name has at most 253 bytes, a number
 // 19, an ID 26, a domain 64.
-const maxMessage = 440
+const maxMessage = 460
 
 // parse returns the heartbeat in a message. ok is false if it is malformed or has another format.
 func parse(message rabbitmq.Message) (b Beat, ok bool) {
@@ -21,10 +21,10 @@ func parse(message rabbitmq.Message) (b Beat, ok bool) {
 		return Beat{}, false
 	}
 
-	var itsFormat int
-	_, err := fmt.Sscanf(string(message.Body), "%s %d %s %d %s %d %d %d",
-		&b.Address, &b.Free, &b.ID, &b.Weight, &b.Domain, &b.counter, &b.freeForRepairs, &itsFormat)
-	if err != nil || itsFormat != format.Current {
+	var itsFormat int // stays 0 if an earlier field is malformed
+	_, _ = fmt.Sscanf(string(message.Body), "%s %d %s %d %s %d %d %d %d",
+		&b.Address, &b.Free, &b.ID, &b.Weight, &b.Domain, &b.counter, &b.freeForRepairs, &itsFormat, &b.Inflation)
+	if itsFormat != format.Current {
 		return Beat{}, false
 	}
 

@@ -28,6 +28,8 @@ func (m *Members) updatedChanges(ctx context.Context, heard []string) []placemen
 		}
 	}
 
+	changes = deflated(changes, m.Map().Members(), beats)
+
 	var down []placement.Change
 	for _, member := range m.Map().Members() {
 		beat, isUp := beats[member.ID]

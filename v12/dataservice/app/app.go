@@ -134,13 +134,18 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		return err
 	}
 
+	inflation, err := heartbeat.Inflation(cfg.root, cfg.weight)
+	if err != nil {
+		return err
+	}
+
 	// Heartbeats carry the counter, so that each API service can tell whether its index is current.
 	storeID, _ := ownership.Store(ctx) // the broker's client gets the same error, and reports it
 	counterHandler, counter := maintenance.Counter(cfg.root, dir, storeID)
 	describe := func() string {
 		free, _ := disk.Free() // after an error, no heartbeat is sent
 		freeForRepairs := fileStore.Available(free, store.HalfReserve)
-		return fmt.Sprintf("%s %d %d %d", identity, counter(), freeForRepairs, format.Current)
+		return fmt.Sprintf("%s %d %d %d %d", identity, counter(), freeForRepairs, format.Current, inflation)
 	}
 
 	rollCalls := heartbeat.RollCalls(broker)

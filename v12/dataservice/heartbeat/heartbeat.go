@@ -5,15 +5,15 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"syscall"
 	"time"
 
+	"gostore/common/files"
 	"gostore/common/rabbitmq"
 )
 
 // exchange is the RabbitMQ exchange that reaches all API services. Each message is an address, the
 // bytes that clients may still use, an Identity, the disk's counter, the bytes that repairs may
-// still use, and the format number.
+// still use, the format number, and the Inflation.
 const exchange = "apiServers"
 
 // rollCall is the exchange on which an API service that has just connected asks for heartbeats.
@@ -89,13 +89,11 @@ func IsValidDomain(name string) bool {
 // Without a domain, the data service is a failure domain of its own.
 func Identity(id, root string, weight int64, domain string) (string, error) {
 	if weight == BySize {
-		var disk syscall.Statfs_t
-		if err := syscall.Statfs(root, &disk); err != nil {
-			return "", fmt.Errorf("statfs %s: %w", root, err)
+		disk, err := files.SpaceAt(root)
+		if err != nil {
+			return "", err
 		}
-
-		size := disk.Blocks * uint64(disk.Bsize)
-		weight = max(int64(size/bytesPerGiB), 1) // with 0, the disk would get no shards
+		weight = max(disk.Size/bytesPerGiB, 1) // with 0, the disk would get no shards
 	}
 
 	if domain == "" {

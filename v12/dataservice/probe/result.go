@@ -2,12 +2,11 @@ package probe
 
 import (
 	"context"
-	"fmt"
 	"sync"
-	"syscall"
 	"time"
 
 	"gostore/chapter12/dataservice/store"
+	"gostore/common/files"
 )
 
 // Result is what the last probe has found. Sizes are in bytes.
@@ -26,8 +25,8 @@ type probed struct {
 }
 
 func (d *Disk) noteProbe(began time.Time) {
-	usedBytes, _ := UsedBytes(d.root) // 0 if the root is gone, which Free reports
-	d.lastProbe.Store(&probed{began: began, usedBytes: usedBytes})
+	space, _ := files.SpaceAt(d.root) // 0 if the root is gone, which Free reports
+	d.lastProbe.Store(&probed{began: began, usedBytes: space.Used})
 }
 
 // Result returns the result of the last probe. It does not wait for the disk.
@@ -86,15 +85,4 @@ func (d *Disk) Ready() error {
 		d.health.Refresh(ctx, interval)
 	}
 	return d.watched.Ready()
-}
-
-// UsedBytes returns the bytes in use on the file system of root, like df.
-func UsedBytes(root string) (int64, error) {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(root, &disk); err != nil {
-		return 0, fmt.Errorf("statfs %s: %w", root, err)
-	}
-
-	usedBlocks := disk.Blocks - disk.Bfree
-	return int64(usedBlocks) * int64(disk.Bsize), nil //nolint:unconvert // the types differ between systems
 }
