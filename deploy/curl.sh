@@ -2,8 +2,7 @@
 # ES_SERVER is then the first node, and curl shows this machine's certificate.
 # shellcheck shell=sh
 
-# shellcheck source=/dev/null
-ES_SERVER=$(. /etc/gostore/store.env && echo "${ES_SERVER%%[, ]*}")
+ES_SERVER=$(eval "$(gostore-admin settings /etc/gostore/store.env)" && echo "${ES_SERVER%%[, ]*}")
 
 curl() {
 	command curl --cacert /etc/gostore/ca.pem --cert /etc/gostore/cert.pem --key /etc/gostore/key.pem "$@"

@@ -14,13 +14,24 @@ for argument in "$@"; do
 	esac
 done
 
+# This command reads the file that it is given.
+case "$1 ${2:-}" in
+"settings "* | "--json settings") exec $program "$@" ;;
+esac
+
 if [ ! -r $settings ]; then
 	echo "error: cannot read $settings: it must exist, and you must be root or in the group gostore" >&2
 	exit 1
 fi
-set -a
-# shellcheck source=/dev/null
-. $settings
+
+# sh would read the file differently than systemd. The program does not, and warns of the lines that systemd ignores.
+exports=$($program settings $settings)
+for disk_settings in "${settings%/*}"/[0-9]*.env; do
+	if [ -r "$disk_settings" ]; then
+		$program settings "$disk_settings" >/dev/null || true
+	fi
+done
+eval "$exports"
 
 # Only root can write into the directories of the servers.
 case "$1 ${2:-}" in

@@ -17,7 +17,7 @@ main() {
 	expect "the machine" package-test "$(uname -n)" # never a real one
 
 	local name
-	for name in installation admin upgrade removal reinstallation without_systemd; do
+	for name in installation admin settings upgrade removal reinstallation without_systemd; do
 		echo "--- $format: $name"
 		"test_$name"
 	done
@@ -47,6 +47,33 @@ test_admin() {
 	expect "another user" "error: cannot read $settings*" "$(as nobody gostore-admin status 2>&1 || true)"
 	expect "root" "*:4321*" "$(gostore-admin account 2>&1 || true)"
 	expect "the services' user" "*:4321*" "$(as gostore gostore-admin account 2>&1 || true)"
+}
+
+# gostore-admin must get from a file what systemd gets, and report the lines that it drops.
+test_settings() {
+	local name from_systemd
+	sed 's/$/\r/' >odd.env <<-'END'
+		A = spaces around
+		B=https://a.example, https://b.example # no comment
+		C='single $HOME \" ' "double \$ \" \n"
+		D=$(touch ran);`touch ran`\ x
+		export E=secret
+		F: secret
+	END
+
+	for name in A B C D E F; do
+		from_systemd=$(systemd-run --quiet --pipe --property EnvironmentFile="$PWD/odd.env" printenv $name || true)
+		cmp <(echo "$from_systemd") <(eval "$(gostore-admin settings odd.env 2>/dev/null)" && echo "${!name:-}")
+	done
+	test ! -e ran
+
+	sed 's/=/ = /; s/$/\r/' settings.copy | cat - odd.env >$settings
+	echo "export WEIGHT=0" >/etc/gostore/7001.env
+	expect "the warnings" "*store.env: line 8 *export*store.env: line 9 *7001.env: line 1 *:4321*" \
+		"$(gostore-admin account 2>&1 || true)"
+
+	rm /etc/gostore/7001.env
+	cp settings.copy $settings
 }
 
 # If an upgrade restarted the services, an upgrade of all machines would stop the store.

@@ -141,6 +141,7 @@ func (a *admin) root() *cobra.Command {
 	root.AddCommand(a.quotaCommand())
 	root.AddCommand(a.accountCommand())
 	root.AddCommand(a.certificateCommand())
+	root.AddCommand(a.settingsCommand())
 	root.AddCommand(a.lockCommand())
 	root.AddCommand(a.rewindCommand())
 	root.AddCommand(a.repairCommand())
