@@ -2,7 +2,6 @@ package rabbitmq
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -15,7 +14,7 @@ import (
 )
 
 const (
-	dialTimeout    = 2 * time.Second // for each of DNS, TCP and the AMQP handshake
+	dialTimeout    = 2 * time.Second // for each of DNS, TCP and the broker's first bytes
 	heartbeat      = 2 * time.Second // a broker that is silent for three of them counts as dead
 	publishTimeout = 5 * time.Second
 	closeTimeout   = time.Second // for the broker's response to a close
@@ -75,11 +74,7 @@ func openSession(ctx context.Context, client *Client, n node, address string) (*
 		return nil, err
 	}
 
-	// The broker may not respond to the calls below. Only closing the socket interrupts them.
-	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
-	defer stop()
-
-	conn, err := handshake(socket, n.url, client.secure)
+	conn, err := handshake(ctx, socket, n.url, client.secure)
 	if err != nil {
 		_ = socket.Close() // the library may have closed it
 		if client.Explain != nil {
@@ -87,6 +82,10 @@ func openSession(ctx context.Context, client *Client, n node, address string) (*
 		}
 		return nil, fmt.Errorf("handshake: %w", err)
 	}
+
+	// The broker may not respond to the calls below. Only closing the socket interrupts them.
+	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
+	defer stop()
 
 	s := &session{
 		node:         n,
@@ -115,20 +114,6 @@ func openSession(ctx context.Context, client *Client, n node, address string) (*
 		return nil, fmt.Errorf("greet: %w", err)
 	}
 	return s, nil
-}
-
-// handshake calls dial, and gives up after dialTimeout.
-func handshake(socket net.Conn, url string, secure *tls.Config) (*amqp.Connection, error) {
-	// The library would extend a deadline of the socket with every frame that it receives.
-	forceClose := time.AfterFunc(dialTimeout, func() { _ = socket.Close() })
-
-	conn, err := dial(socket, url, secure)
-
-	inTime := forceClose.Stop()
-	if !inTime {
-		return nil, fmt.Errorf("%v has not responded for %v", socket.RemoteAddr(), dialTimeout)
-	}
-	return conn, err
 }
 
 // declare declares the exchanges and queues and starts the consumers. If an AMQP channel fails, a

@@ -1,11 +1,15 @@
 package broker
 
 import (
+	"errors"
 	"io"
 	"time"
 )
 
 const protocolHeader = "AMQP\x00\x00\x09\x01"
+
+// refusalDelay is how long RabbitMQ waits after a wrong password, before it closes the socket.
+const refusalDelay = 3 * time.Second
 
 // handshake runs the protocol up to connection.open-ok. It returns errDone if the client closes the connection or
 // speaks another protocol.
@@ -34,8 +38,8 @@ func (c *connection) greet() error {
 	return nil
 }
 
-// authenticate checks the user and password. It assumes that the client handles a refusal and basic.cancel, as both Go
-// libraries do.
+// authenticate checks the user and password. It assumes the capabilities of both Go libraries: they
+// handle basic.cancel, but do not ask for the reason of a refused login.
 func (c *connection) authenticate() error {
 	c.send(0, connectionStart, fields{0, 9}.longstr(serverProperties()).longstr("PLAIN").longstr("en_US"))
 	a, err := c.expect(connectionStartOK, "tsSs")
@@ -43,9 +47,19 @@ func (c *connection) authenticate() error {
 		return err
 	}
 	if mechanism, response := a.strings[0], a.strings[1]; mechanism != "PLAIN" || response != "\x00"+user+"\x00"+password {
-		return protocolError(accessRefused, "Login was refused using authentication mechanism %s.", mechanism)
+		return c.refuseLogin()
 	}
 	return nil
+}
+
+// refuseLogin sends nothing, and returns an error after refusalDelay, or when the socket is closed.
+func (c *connection) refuseLogin() error {
+	if err := c.conn.SetReadDeadline(time.Now().Add(refusalDelay)); err != nil {
+		return err
+	}
+
+	_, _ = io.Copy(io.Discard, c.in.in) // the deadline ends it
+	return errors.New("login refused")
 }
 
 // serverProperties returns an encoded table of strings.

@@ -39,7 +39,8 @@ func testRabbitMQ(t *testing.T, url string) {
 	t.Run("AutoDeleteQueue", b.autoDeleteQueue)
 	t.Run("DeletedQueueCancelsConsumers", b.deletedQueueCancelsConsumers)
 	t.Run("Errors", b.errors)
-	t.Run("Logins", b.logins)
+	t.Run("WrongVhost", b.wrongVhost)
+	t.Run("WrongPassword", b.wrongPassword)
 	t.Run("Heartbeats", b.heartbeats)
 }
 
@@ -254,15 +255,27 @@ func (b rabbitMQ) isRefused(t *testing.T, code int, name string, do func(*amqp.C
 	require.NoError(t, channelOf(t, conn).Close(), name)
 }
 
-func (b rabbitMQ) logins(t *testing.T) {
+// wrongVhost expects a refusal with a reason.
+func (b rabbitMQ) wrongVhost(t *testing.T) {
 	u, err := url.Parse(b.url)
 	require.NoError(t, err)
-	noVhost, wrong := *u, *u
-	noVhost.Path, wrong.User = "/no-such-vhost", url.UserPassword(u.User.Username(), "wrong")
-	_, err = amqp.Dial(noVhost.String())
+	u.Path = "/no-such-vhost"
+
+	_, err = amqp.Dial(u.String())
 	require.ErrorContains(t, err, "530")
-	_, err = amqp.Dial(wrong.String())
-	require.ErrorContains(t, err, "403")
+}
+
+// wrongPassword expects no reason: the broker is silent for 3 s, and then closes the socket.
+func (b rabbitMQ) wrongPassword(t *testing.T) {
+	ci.Only(t) // it waits in real time
+	u, err := url.Parse(b.url)
+	require.NoError(t, err)
+	u.User = url.UserPassword(u.User.Username(), "wrong")
+
+	start := time.Now()
+	_, err = amqp.Dial(u.String())
+	require.ErrorIs(t, err, amqp.ErrCredentials, "the library's guess, if the broker has sent no error")
+	require.GreaterOrEqual(t, time.Since(start), 3*time.Second)
 }
 
 // heartbeats checks that an idle connection survives for longer than either side waits for the other.
