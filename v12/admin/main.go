@@ -3,12 +3,15 @@
 package main
 
 import (
+	"net"
 	"os"
 
 	"gostore/chapter12/admin/app"
+	"gostore/chapter12/internal/dns"
 	"gostore/common/service"
 )
 
 func main() {
+	net.DefaultResolver = dns.NewResolver()
 	os.Exit(app.Run(service.UntilSignal(), service.OS()))
 }

@@ -9,12 +9,15 @@
 package main
 
 import (
+	"net"
 	"os"
 
+	"gostore/chapter12/internal/dns"
 	"gostore/chapter12/maintenance/app"
 	"gostore/common/service"
 )
 
 func main() {
+	net.DefaultResolver = dns.NewResolver()
 	os.Exit(app.Run(service.UntilSignal(), service.OS()))
 }
