@@ -16,19 +16,22 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/network"
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
+	"golang.org/x/sync/errgroup"
 
 	"gostore/tools/stack"
 )
 
-// ErrNoImage means that an image is neither present nor can be pulled.
-var ErrNoImage = errors.New("is not present and cannot be pulled")
+// The default images have the minor versions that .ci runs.
+const (
+	rabbitMQImage      = "rabbitmq:3.13"
+	elasticsearchImage = "docker.elastic.co/elasticsearch/elasticsearch:7.17.28"
+)
 
 // labelKey is the key of the containers' label; the value is Options.Label.
 const labelKey = "gostore.stack"
@@ -47,8 +50,9 @@ const (
 	lastAttempt = 20 // to find a free pair
 )
 
-// Images names the images to run. By default, they are the official ones. Start does not pull an image that is present.
-// Other images must accept the environment variables of the official ones, or not need them.
+// Images names the images to run. By default, they are the official ones. Other images must accept
+// the environment variables of the official ones, or not need them. testcontainers pulls a missing
+// image, with its own settings for mirrors and logins.
 type Images struct{ RabbitMQ, Elasticsearch string }
 
 // Options describe the pair to run.
@@ -61,23 +65,24 @@ type Options struct {
 // Start starts a pair and returns when it responds. It first removes the containers of an earlier pair with the same
 // label.
 func Start(ctx context.Context, opts Options) (stack.Servers, error) {
-	images, err := fetchAll(ctx, opts)
-	if err != nil {
-		return nil, err
-	}
 	host, err := daemonHost(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("find the host of the containers: %w", err)
 	}
+	if err := Remove(ctx, opts.Label); err != nil {
+		return nil, err
+	}
 
 	for attempt := 0; ; attempt++ {
 		p := &pair{label: opts.Label, host: host}
-		err := p.start(ctx, images, attempt)
+		err := p.start(ctx, opts, attempt)
 		if err == nil {
 			return p, nil
 		}
+
+		removeErr := p.abandon(ctx)
 		if attempt == lastAttempt || !isPortTaken(err) {
-			return nil, errors.Join(err, p.abandon(ctx))
+			return nil, errors.Join(err, removeErr)
 		}
 	}
 }
@@ -104,59 +109,24 @@ func Remove(ctx context.Context, label string) error {
 	return nil
 }
 
-// fetchAll makes sure that all images for opts are present, and returns their names.
-func fetchAll(ctx context.Context, opts Options) (Images, error) {
-	images := Images{
-		RabbitMQ:      cmp.Or(opts.Images.RabbitMQ, "rabbitmq:3.13"),
-		Elasticsearch: cmp.Or(opts.Images.Elasticsearch, "docker.elastic.co/elasticsearch/elasticsearch:7.17.28"),
-	}
-	if opts.WithoutElasticsearch {
-		images.Elasticsearch = ""
-		return images, fetch(ctx, images.RabbitMQ)
-	}
-	if err := fetch(ctx, images.RabbitMQ); err != nil {
-		return Images{}, err
-	}
-	return images, fetch(ctx, images.Elasticsearch)
-}
-
-// fetch pulls an image unless it is present. testcontainers would do so too, but it takes a quarter
-// of an hour to report an unreachable registry.
-func fetch(ctx context.Context, image string) error {
-	docker, err := testcontainers.NewDockerClientWithOpts(ctx)
-	if err != nil {
-		return fmt.Errorf("inspect image %s: %w", image, err)
-	}
-	defer docker.Close() // only drops idle connections
-	if _, err := docker.ImageInspect(ctx, image); err == nil {
-		return nil
-	}
-	pull, err := docker.ImagePull(ctx, image, client.ImagePullOptions{})
-	if err == nil {
-		err = pull.Wait(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("image %s %w: %w", image, ErrNoImage, err)
-	}
-	return nil
-}
-
-// start starts the containers concurrently. After an error some may be left.
-func (p *pair) start(ctx context.Context, images Images, attempt int) error {
-	if err := Remove(ctx, p.label); err != nil {
-		return err
-	}
+// start starts the containers concurrently. The first error cancels the other one, which may have a
+// large image to pull. After an error some containers may be left.
+func (p *pair) start(ctx context.Context, opts Options, attempt int) error {
 	forBroker, forElasticsearch := hostPorts(p.label, attempt)
-	var both sync.WaitGroup
-	var brokerErr, elasticsearchErr error
-	both.Go(func() { brokerErr = p.runBroker(ctx, images.RabbitMQ, forBroker) })
-	if images.Elasticsearch != "" {
-		both.Go(func() { elasticsearchErr = p.runElasticsearch(ctx, images.Elasticsearch, forElasticsearch) })
+
+	both, starting := errgroup.WithContext(ctx)
+	both.Go(func() error {
+		return p.runBroker(starting, cmp.Or(opts.Images.RabbitMQ, rabbitMQImage), forBroker)
+	})
+	if !opts.WithoutElasticsearch {
+		both.Go(func() error {
+			return p.runElasticsearch(starting, cmp.Or(opts.Images.Elasticsearch, elasticsearchImage), forElasticsearch)
+		})
 	}
-	both.Wait()
-	if err := errors.Join(brokerErr, elasticsearchErr); err != nil {
+	if err := both.Wait(); err != nil {
 		return err
 	}
+
 	return p.await(ctx, p.urls)
 }
 
@@ -168,7 +138,7 @@ func (p *pair) runBroker(ctx context.Context, image, hostPort string) (err error
 	}
 	p.broker, err = p.run(ctx, image, brokerPort, hostPort, env)
 	if err != nil {
-		return fmt.Errorf("start RabbitMQ: %w", err)
+		return fmt.Errorf("start RabbitMQ from %s: %w", image, err)
 	}
 	p.urls.RabbitMQ = fmt.Sprintf("amqp://%s:%s@%s/", user, user, net.JoinHostPort(p.host, hostPort))
 	return nil
@@ -187,7 +157,7 @@ func (p *pair) runElasticsearch(ctx context.Context, image, hostPort string) (er
 		"path.repo": "/tmp/backup",
 	})
 	if err != nil {
-		return fmt.Errorf("start Elasticsearch: %w", err)
+		return fmt.Errorf("start Elasticsearch from %s: %w", image, err)
 	}
 	p.urls.Elasticsearch = "http://" + net.JoinHostPort(p.host, hostPort)
 	return nil

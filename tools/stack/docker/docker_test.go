@@ -87,9 +87,10 @@ func TestImageThatCannotBePulled(t *testing.T) {
 	const missing = "localhost:1/no/such/image:1" // port 1 is closed
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
-	_, err := docker.Start(ctx, docker.Options{Label: label(), Images: docker.Images{RabbitMQ: missing}})
-	require.ErrorIs(t, err, docker.ErrNoImage)
-	require.ErrorContains(t, err, "image "+missing+" is not present and cannot be pulled")
+	opts := docker.Options{Label: label(), Images: docker.Images{RabbitMQ: missing}, WithoutElasticsearch: true}
+	_, err := docker.Start(ctx, opts)
+	require.True(t, hasNoImage(err), err)
+	require.ErrorContains(t, err, "start RabbitMQ from "+missing)
 	require.NotContains(t, err.Error(), "\n")
 	require.NoError(t, ctx.Err())
 }
@@ -107,7 +108,7 @@ func TestCancelledStartLeavesNothing(t *testing.T) {
 		}
 	})
 	_, err := docker.Start(ctx, fromEnvironment())
-	if errors.Is(err, docker.ErrNoImage) {
+	if hasNoImage(err) {
 		skip(t, err)
 	}
 	require.ErrorIs(t, err, context.Canceled)
@@ -128,12 +129,20 @@ func start(t *testing.T, opts docker.Options) stack.Servers {
 	t.Helper()
 	requireDaemon(t)
 	servers, err := docker.Start(t.Context(), opts)
-	if errors.Is(err, docker.ErrNoImage) {
+	if hasNoImage(err) {
 		skip(t, err)
 	}
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, docker.Remove(context.Background(), opts.Label)) })
 	return servers
+}
+
+// hasNoImage reports whether Start has failed in the step in which testcontainers pulls an image.
+func hasNoImage(err error) bool {
+	if err == nil || errors.Is(err, context.Canceled) {
+		return false
+	}
+	return strings.Contains(err.Error(), "create container: ")
 }
 
 func requireDaemon(t *testing.T) {
