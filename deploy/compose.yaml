@@ -120,7 +120,7 @@ services:
 
   rabbitmq:
     <<: *container
-    image: ${RABBITMQ_IMAGE:-rabbitmq:4} # only the newest 4.x gets fixes
+    image: ${RABBITMQ_IMAGE:-rabbitmq:4.2}
     user: rabbitmq # or the entrypoint and the health check run as root
     environment:
       RABBITMQ_DEFAULT_USER: gostore

@@ -29,7 +29,7 @@ import (
 
 // The default images have the minor versions that .ci runs.
 const (
-	rabbitMQImage      = "rabbitmq:3.13"
+	rabbitMQImage      = "rabbitmq:4.2"
 	elasticsearchImage = "docker.elastic.co/elasticsearch/elasticsearch:7.17.28"
 )
 

@@ -42,7 +42,7 @@ func TestPair(t *testing.T) {
 	t.Run("StopElasticsearch", func(t *testing.T) { checkStopElasticsearch(t, servers) })
 	t.Run("LoopbackAfterRestarts", func(t *testing.T) { checkLoopback(t, url) })
 
-	require.Contains(t, servers.Versions(), "RabbitMQ 3.")
+	require.Regexp(t, `RabbitMQ [34]\.`, servers.Versions())
 	require.Contains(t, servers.Versions(), "Elasticsearch 7.17.")
 	require.Len(t, containers(t), 2)
 	require.NoError(t, servers.Close(t.Context()))
