@@ -43,6 +43,7 @@ func testElasticsearch(t *testing.T, url string) {
 	t.Run("Cluster", func(t *testing.T) { describesCluster(t, newElasticsearch(t, url)) })
 	t.Run("Durability", func(t *testing.T) { durability(t, newElasticsearch(t, url)) })
 	t.Run("Shards", func(t *testing.T) { shards(t, newElasticsearch(t, url)) })
+	t.Run("Unassigned", func(t *testing.T) { unassigned(t, newElasticsearch(t, url)) })
 	t.Run("References", func(t *testing.T) { references(t, newElasticsearch(t, url)) })
 	t.Run("RefreshComesByItself", func(t *testing.T) { refreshComesByItself(t, newElasticsearch(t, url)) })
 }

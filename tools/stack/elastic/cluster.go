@@ -23,7 +23,11 @@ func (s *Server) clusterDetails(c *call) (any, error) {
 		for _, x := range list {
 			shards := object{}
 			for n := range x.shards() {
-				shards[strconv.Itoa(n)] = []object{{"state": "STARTED", "primary": true, "node": "embedded"}}
+				primary := object{"state": "STARTED", "primary": true, "node": "embedded"}
+				if x.Unassigned {
+					primary = object{"state": "UNASSIGNED", "primary": true, "node": nil}
+				}
+				shards[strconv.Itoa(n)] = []object{primary}
 			}
 			routing[x.name] = object{"shards": shards}
 

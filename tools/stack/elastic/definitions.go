@@ -54,6 +54,8 @@ func (o options) apply(d *definition) (err error) {
 				return illegalArgument("No enum constant Translog.Durability.%s", strings.ToUpper(text))
 			}
 			d.Durability = text
+		case short == allocationSetting && (text == "none" || text == "all"):
+			d.Unassigned = text == "none"
 		case short == "number_of_shards":
 			if d.Shards, err = strconv.Atoi(text); err != nil || d.Shards < 1 {
 				return illegalArgument("Failed to parse value [%s] for setting [index.number_of_shards]", text)
@@ -122,6 +124,9 @@ func (s *Server) putIndexSettings(c *call) (any, error) {
 	}
 	if o["number_of_shards"] != nil || o["index.number_of_shards"] != nil {
 		return nil, illegalArgument("Can't update non dynamic settings [[index.number_of_shards]] for open indices")
+	}
+	if o[allocationSetting] == "none" || o["index."+allocationSetting] == "none" {
+		return nil, unknown("how to turn off the allocation of an existing index")
 	}
 	return s.alter(c, o.apply)
 }
@@ -265,18 +270,26 @@ func (s *Server) refresh(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if x.Unassigned {
+		return nil, errWouldWait()
+	}
 	x.refresh()
 	return object{"_shards": object{"total": 1, "successful": 1, "failed": 0}}, nil
 }
 
-// health responds immediately, because an index can be read as soon as it exists.
+// health responds immediately, because the shards of an index start when it is created, or not at all.
 func (s *Server) health(c *call) (any, error) {
 	s.store.mu.Lock()
 	defer s.store.mu.Unlock()
-	if _, err := s.store.one(c.PathValue("index")); err != nil {
+
+	x, err := s.store.one(c.PathValue("index"))
+	if err != nil || x.Unassigned && len(c.query) > 0 {
 		return nil, unknown("how to wait for index [%s]", c.PathValue("index"))
 	}
-	return object{"cluster_name": "go-store", "status": "green", "timed_out": false}, nil
+	if x.Unassigned {
+		return object{"cluster_name": "go-store", "status": "red", "timed_out": false, "active_shards": 0}, nil
+	}
+	return object{"cluster_name": "go-store", "status": "green", "timed_out": false, "active_shards": x.shards()}, nil
 }
 
 func (s *Server) clusterHealth(*call) (any, error) {

@@ -32,6 +32,9 @@ func (s *store) do(op operation) (object, error) {
 	if err == nil && x.Pipeline != "" && op.pipeline != noPipeline && op.action != "delete" {
 		err = illegalArgument("pipeline with id [%s] does not exist", x.Pipeline)
 	}
+	if err == nil && x.Unassigned {
+		err = errWouldWait()
+	}
 	if err == nil && x.Blocked {
 		err = &apiError{http.StatusForbidden, "cluster_block_exception",
 			"index [" + x.name + "] blocked by: [FORBIDDEN/8/index write (api)];", ""}
@@ -211,6 +214,9 @@ func (s *store) lastWrite(name, id string) (object, *write, error) {
 	x, err := s.one(name)
 	if err != nil {
 		return nil, nil, err
+	}
+	if x.Unassigned {
+		return nil, nil, noShardAvailable(x.name, id)
 	}
 	seq, exists := x.current(id)
 	if !exists {

@@ -46,6 +46,10 @@ func (e *apiError) object() object {
 // withCause returns the error as the body of a response.
 func (e *apiError) withCause() object {
 	o := e.object()
+	if e.kind == "search_phase_execution_exception" && e.status == http.StatusServiceUnavailable { // see missingShards
+		return object{"type": e.kind, "reason": "", "root_cause": []any{}, "caused_by": o}
+	}
+
 	o["root_cause"] = []any{e.object()}
 	return o
 }

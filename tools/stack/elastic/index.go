@@ -46,6 +46,9 @@ type definition struct {
 
 	// Durability is the setting translog.durability as it was given, or "". Every write is synced anyway.
 	Durability string `json:",omitempty"`
+
+	// Unassigned means that no node has its shards, because allocation was off at its creation.
+	Unassigned bool `json:",omitempty"`
 }
 
 // write is a write to an index. Its sequence number is its position.

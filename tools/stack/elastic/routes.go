@@ -37,7 +37,7 @@ func (s *Server) routes() http.Handler {
 		{"GET /_cluster/settings", "include_defaults=true flat_settings=true filter_path=*.cluster*disk*",
 			s.diskSettings},
 		{"PUT /_cluster/settings", "", s.putSettings},
-		{"PUT /{index}", "", s.createIndex},
+		{"PUT /{index}", "wait_for_active_shards=0", s.createIndex},
 		{"DELETE /{index}", "ignore_unavailable=true", s.deleteIndices},
 		{"POST /_aliases", "", s.changeAliases},
 		{"POST /{index}/_split/{name}", "", s.split},

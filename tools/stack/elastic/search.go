@@ -204,6 +204,9 @@ func (s *store) search(name string, r *searchRequest) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+	if x.Unassigned {
+		return result{}, missingShards(x.name)
+	}
 	if !x.Mapping.supports(r) {
 		return result{}, unknown("a search in index [%s], without the fields", x.name)
 	}

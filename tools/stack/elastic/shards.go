@@ -36,6 +36,9 @@ func (s *Server) stats(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if x.Unassigned {
+		return object{"_shards": object{"total": x.shards(), "successful": 0, "failed": 0}, "indices": object{}}, nil
+	}
 	shards, last := object{}, len(x.writes)-1
 	for n := range x.shards() {
 		shards[strconv.Itoa(n)] = []object{{

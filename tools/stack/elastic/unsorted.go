@@ -84,6 +84,9 @@ func (s *store) findUnsorted(name string, r unsortedRequest) (*cursor, error) {
 	if err != nil {
 		return nil, err
 	}
+	if x.Unassigned {
+		return nil, missingShards(x.name)
+	}
 	x.refreshIfDue(time.Now())
 
 	m := matcher{index: x, names: map[int32][]string{}}
