@@ -1,5 +1,6 @@
 // Package guard protects a data service from an operator's mistakes: a copy of a disk that runs
-// beside the original, and requests from another store.
+// beside the original, and requests from another store. [Index] protects an API service from an
+// empty Elasticsearch.
 package guard
 
 import (
