@@ -40,6 +40,7 @@ func faultTests() []suite.Test {
 		{Name: "S3BehindProxy", Run: s3BehindProxy},
 		{Name: "S3LostResponse", Run: s3LostResponse, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3RepeatedWrite", Run: s3RepeatedWrite, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "S3RestartWithoutMetadata", Run: s3RestartWithoutMetadata, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3Unacknowledged", Run: s3Unacknowledged, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "S3DamagedListing", Run: s3DamagedListing, Needs: suite.OwnStore | suite.Simulated},
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/olivere/elastic/v7"
+
+	"gostore/common/esreply"
 )
 
 // An index is created only once. If it is lost later, an empty one must not take its place: clients
@@ -88,17 +90,26 @@ func isTimeout(err error) bool {
 // indexHasExisted reports whether an index was created before. Its template outlives it.
 func (c *Client) indexHasExisted(ctx context.Context, name string) (bool, error) {
 	_, err := c.es.IndexGetIndexTemplate(name).Do(ctx)
+	if elastic.IsNotFound(err) && name == c.index {
+		// A restore may have brought back only the uploads. Then the store is not new either.
+		_, err = c.describeIndices(ctx, c.uploadsIndex())
+	}
 	if elastic.IsNotFound(err) {
-		if name == c.index {
-			// A restore may have brought back only the uploads. Then the store is not new either.
-			return c.es.IndexExists(c.uploadsIndex()).Do(ctx)
-		}
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
 	return true, nil
+}
+
+// checkShards returns an error if no node holds any part of an index. Writes to it would hang.
+func (c *Client) checkShards(ctx context.Context, name string) error {
+	var health esreply.IndexHealth
+	if err := c.requestJSON(ctx, http.MethodGet, "/_cluster/health/"+name, &health); err != nil {
+		return convertError("show the health of "+name, err)
+	}
+	return health.Check(name)
 }
 
 // prepareIndex adds the template of an index. It then waits until the index can be read, because

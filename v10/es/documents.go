@@ -238,7 +238,7 @@ func (c *Client) runSearch(ctx context.Context, search *elastic.SearchService) (
 	if err != nil {
 		return nil, convertError("search", err)
 	}
-	if found.TimedOut || anyFailed(found.Shards) {
+	if found.TimedOut || anyFailed(found.Shards) || found.Hits == nil {
 		return nil, errPartial
 	}
 	return found, nil

@@ -16,6 +16,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/olivere/elastic/v7"
 
+	"gostore/common/esreply"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/requestid"
@@ -187,7 +188,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.Header.Set("X-Opaque-Id", requestid.Of(r.Context()))
 	expireBodyAtDeadline(r)
 
-	response, err := t.Transport.RoundTrip(r)
+	response, err := esreply.RoundTrip(t.Transport, r) // a 404 from a proxy is an error
 	if err != nil {
 		t.counts.Answered(0) // status 0 stands for no response
 		return nil, causeIfTimedOut(r.Context(), err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/chapter12/es"
 	"gostore/tools/ci"
 )
 
@@ -71,4 +72,24 @@ func TestSearchesReadNoLists(t *testing.T) {
 	require.NoError(t, errorOf(references.ReferencedNow(t.Context(), hashesOf("a"))))
 	require.NoError(t, errorOf(references.Removed(t.Context(), hashesOf("a"))))
 	require.Error(t, errorOf(references.ReferencedWithSizes(t.Context(), hashesOf("a"))))
+}
+
+// TestProxyHidesNoReference checks that a proxy's response never makes a blob look unused.
+func TestProxyHidesNoReference(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	references := referencesOf(t, client)
+	addVersion(t, client, whole("x", "needed"))
+
+	for _, status := range []int{http.StatusOK, http.StatusNotFound} {
+		setFault(func(r *http.Request, _ string) (int, string) {
+			if strings.Contains(r.URL.Path, "/_search") {
+				return status, "<html>a proxy</html>"
+			}
+			return passOn, ""
+		})
+
+		require.ErrorIs(t, errorOf(references.ReferencedNow(t.Context(), hashesOf("needed"))), es.ErrUnreachable)
+		require.ErrorIs(t, errorOf(references.ReadTable(t.Context(), everything())), es.ErrUnreachable)
+	}
 }

@@ -122,6 +122,11 @@ func (c *Client) openIndex(ctx context.Context, name, fields string) (indexInfo,
 		return indexInfo{}, ErrTooOld
 	}
 
+	if !openedBefore && c.role == createsIndex { // the operator's command must be able to replace it
+		if err := c.checkShards(ctx, name); err != nil {
+			return indexInfo{}, err
+		}
+	}
 	if !openedBefore {
 		c.prepareIndex(ctx, name)
 		c.openedIndices.Store(name, true)

@@ -50,7 +50,7 @@ func (s *server) indices(t *testing.T) map[string]any {
 // from the template.
 func (s *server) restoreEmpty(t *testing.T) {
 	t.Helper()
-	s.send(t, http.MethodPut, "/@", `{"settings":{"default_pipeline":"_none"},`+mappings+"}")
+	s.send(t, http.MethodPut, "/@", `{"settings":{"default_pipeline":"_none","final_pipeline":"_none"},`+mappings+"}")
 }
 
 // requireMissing checks that an index or a template does not exist.

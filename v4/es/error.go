@@ -8,6 +8,7 @@ import (
 
 	"github.com/olivere/elastic/v7"
 
+	"gostore/common/esreply"
 	"gostore/common/httpd"
 )
 
@@ -48,7 +49,7 @@ func convertError(action string, err error) error {
 	case isRefusal && isIndexMissing(refusal):
 		const advice = `restore it from a snapshot, see "A lost index" in docs/deploy.md`
 		return httpd.Unavailable("the metadata is missing (%s): %s", refusal.Details.Reason, advice)
-	case elastic.IsNotFound(err):
+	case elastic.IsNotFound(err) && refusal.Details == nil: // with details, a shard may be missing
 		return ErrNotFound
 	case elastic.IsConflict(err):
 		return ErrExists
@@ -56,7 +57,7 @@ func convertError(action string, err error) error {
 		return errAddTimeout
 	case isRefusal:
 		// Our requests are valid, so the problem is in Elasticsearch or its settings.
-		unavailable := httpd.Unavailable("the metadata service refused to %s: %v", action, refusal)
+		unavailable := httpd.Unavailable("the metadata service refused to %s: %s", action, explain(refusal))
 		return withRootCause(unavailable, refusal.Details)
 	default:
 		return fmt.Errorf("%s: %w: %w", action, ErrUnreachable, err)
@@ -71,6 +72,14 @@ func isIndexMissing(refusal *elastic.Error) bool {
 
 	stoppedByTemplate := strings.Contains(refusal.Details.Reason, "pipeline with id ["+missingPipeline+"]")
 	return refusal.Details.Type == "index_not_found_exception" || stoppedByTemplate
+}
+
+// explain returns the text of a refusal, with its cause and perhaps a hint.
+func explain(refusal *elastic.Error) string {
+	if refusal.Details == nil {
+		return refusal.Error()
+	}
+	return esreply.Explain(refusal, refusal.Details.CausedBy)
 }
 
 // withRootCause adds the root cause of a refusal to err, for the log. Without it, a refused search

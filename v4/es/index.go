@@ -41,6 +41,14 @@ func (c *Client) Ready(ctx context.Context) error {
 	return nil
 }
 
+// Healthy is like Ready, but also checks that the index can still be read.
+func (c *Client) Healthy(ctx context.Context) error {
+	if err := c.Ready(ctx); err != nil {
+		return err
+	}
+	return c.checkShards(ctx, c.index)
+}
+
 // StoreID returns the identity of the store, which is created with the index. Until it is known,
 // StoreID calls Ready.
 func (c *Client) StoreID(ctx context.Context) (string, error) {
@@ -79,6 +87,9 @@ func (c *Client) openIndex(ctx context.Context, name, fields string) (indexInfo,
 	}
 
 	if !openedBefore {
+		if err := c.checkShards(ctx, name); err != nil {
+			return indexInfo{}, err
+		}
 		c.prepareIndex(ctx, name)
 		c.openedIndices.Store(name, true)
 	}

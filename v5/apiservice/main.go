@@ -13,6 +13,7 @@ import (
 	"gostore/chapter5/apiservice/objectstream"
 	"gostore/chapter5/apiservice/versions"
 	"gostore/chapter5/es"
+	"gostore/common/guard"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -75,6 +76,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	dataClient.Store = esClient.StoreID
 
 	dataServices := heartbeat.NewMonitor(broker)
+	indexGuard := guard.NewIndex(broker, esClient, dataServices.Ready)
 	locator := locate.NewLocator(broker, dataServices.Live, dataClient.Client, stats.Locates(), log)
 
 	shardClient, err := erasure.NewClient(dataClient, log)
@@ -97,10 +99,10 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 
 	objectHandler := objects.Handler(locator, dataServices, shardClient, repairer, esClient)
 	routes := httpd.Routes{
-		"objects":  httpd.Admit(maxBodies, objectHandler, log),
-		"versions": httpd.Admit(maxLists, versions.Handler(esClient), log),
+		"objects":  indexGuard.Handler(httpd.Admit(maxBodies, objectHandler, log)),
+		"versions": indexGuard.Handler(httpd.Admit(maxLists, versions.Handler(esClient), log)),
 		"locate":   locate.Handler(locator),
-		"healthz":  httpd.Health(func() error { return esClient.Ready(ctx) }, dataServices.Ready),
+		"healthz":  httpd.Health(func() error { return indexGuard.Ready(ctx) }, dataServices.Ready),
 	}
 
 	// Open the port only when ready, because a load balancer sends requests as soon as it can

@@ -15,6 +15,7 @@ import (
 
 	"github.com/olivere/elastic/v7"
 
+	"gostore/common/esreply"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/requestid"
@@ -160,7 +161,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	// Elasticsearch shows this header in its list of tasks and in its slow logs.
 	r.Header.Set("X-Opaque-Id", requestid.Of(r.Context()))
 
-	response, err := t.Transport.RoundTrip(r)
+	response, err := esreply.RoundTrip(t.Transport, r) // a 404 from a proxy is an error
 	if err != nil {
 		t.counts.Answered(0) // status 0 stands for no response
 		return nil, err

@@ -128,3 +128,48 @@ func TestAddStartsAtLatest(t *testing.T) {
 	require.EqualValues(t, 6, number, "Add does not return the number after the newest")
 	require.EqualValues(t, 1, creates.Load(), "Add tries numbers that Latest knows to be taken")
 }
+
+// TestOnlyDocumentsAreMissing checks that no other response counts as a missing version.
+func TestOnlyDocumentsAreMissing(t *testing.T) {
+	s, setFault := newServer(t).behindProxy(t)
+	client := s.client(t)
+	addVersion(t, client, es.Metadata{Name: "x"})
+
+	for body, status := range map[string]int{
+		`{"error":{"type":"shard_not_found_exception"},"status":404}`: http.StatusNotFound,
+		`{"message":"no Route matched with those values"}`:            http.StatusNotFound,
+		`{"message":"a gateway says OK"}`:                             http.StatusOK,
+	} {
+		setFault(func(r *http.Request, _ string) (int, string) {
+			if strings.HasSuffix(r.URL.Path, "/_search") {
+				return status, body
+			}
+			return passOn, ""
+		})
+
+		err := client.Each(t.Context(), "x", nil)
+		require.True(t, httpd.IsUnavailable(err), "a list returns %v after the response %s", err, body)
+	}
+}
+
+// TestProxyHidesLostIndex lets a proxy deny that the template of a lost index exists. A client that
+// believed it would create an empty store.
+func TestProxyHidesLostIndex(t *testing.T) {
+	s := newServer(t)
+	s.client(t)
+	for name := range s.indices(t) {
+		s.send(t, http.MethodDelete, "/"+name, "")
+	}
+
+	proxy, setFault := s.behindProxy(t)
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if strings.HasPrefix(r.URL.Path, "/_index_template/") {
+			return http.StatusNotFound, "404 page not found"
+		}
+		return passOn, ""
+	})
+
+	err := proxy.client(t).Ready(t.Context())
+	require.ErrorIs(t, err, es.ErrUnreachable)
+	s.requireMissing(t, "/@")
+}

@@ -15,6 +15,7 @@ import (
 	"gostore/chapter6/apiservice/uploads"
 	"gostore/chapter6/apiservice/versions"
 	"gostore/chapter6/es"
+	"gostore/common/guard"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -89,6 +90,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	dataClient.Store = esClient.StoreID
 
 	dataServices := heartbeat.NewMonitor(broker)
+	indexGuard := guard.NewIndex(broker, esClient, dataServices.Ready)
 	locator := locate.NewLocator(broker, dataServices.Live, dataClient.Client, stats.Locates(), log)
 
 	shardClient, err := erasure.NewClient(dataClient, log)
@@ -121,11 +123,11 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"uploads": uploadService.Handler(),
 	}, log)
 	routes := httpd.Routes{
-		"objects":  transfers,
-		"uploads":  transfers,
-		"versions": httpd.Admit(maxLists, versions.Handler(esClient), log),
+		"objects":  indexGuard.Handler(transfers),
+		"uploads":  indexGuard.Handler(transfers),
+		"versions": indexGuard.Handler(httpd.Admit(maxLists, versions.Handler(esClient), log)),
 		"locate":   locate.Handler(locator),
-		"healthz":  httpd.Health(func() error { return esClient.Ready(ctx) }, dataServices.Ready),
+		"healthz":  httpd.Health(func() error { return indexGuard.Ready(ctx) }, dataServices.Ready),
 	}
 
 	// Open the port only when ready, because a load balancer sends requests as soon as it can

@@ -18,6 +18,7 @@ import (
 	"gostore/chapter9/apiservice/versions"
 	"gostore/chapter9/es"
 	"gostore/common/budget"
+	"gostore/common/guard"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -98,6 +99,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	dataClient.Store = esClient.StoreID
 
 	dataServices := heartbeat.NewMonitor(broker).WithRollCall()
+	indexGuard := guard.NewIndex(broker, esClient, dataServices.Ready)
 	locator := locate.NewLocator(broker, dataServices.Live, dataClient.Client, stats.Locates(), log)
 
 	shardClient, err := erasure.NewClient(dataClient, log)
@@ -129,11 +131,11 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	workers.Go(repairer.Run)
 
 	routes := httpd.Routes{
-		"objects":  objects.Handler(blobs, esClient, leaseClient, homes, uploadService.Creation()),
-		"uploads":  uploadService.Handler(),
-		"versions": versions.Handler(esClient),
+		"objects":  indexGuard.Handler(objects.Handler(blobs, esClient, leaseClient, homes, uploadService.Creation())),
+		"uploads":  indexGuard.Handler(uploadService.Handler()),
+		"versions": indexGuard.Handler(versions.Handler(esClient)),
 		"locate":   locate.Handler(locator),
-		"healthz":  httpd.Health(func() error { return esClient.Ready(ctx) }, dataServices.Ready),
+		"healthz":  httpd.Health(func() error { return indexGuard.Ready(ctx) }, dataServices.Ready),
 	}
 
 	// Open the port only when ready, because a load balancer sends requests as soon as it can

@@ -9,6 +9,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"gostore/common/esreply"
 )
 
 const (
@@ -133,7 +135,10 @@ func (t *Transport) get(ctx context.Context, n *node, path string, value any) er
 	}
 	request.Header.Set("X-Opaque-Id", "node-check") // for Elasticsearch's list of tasks
 
-	response, err := t.checks.RoundTrip(n.direct(request))
+	response, err := esreply.RoundTrip(t.checks, n.direct(request))
+	if errors.Is(err, esreply.ErrForeign) {
+		return Refusal("the check of the node got " + err.Error())
+	}
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gostore/chapter12/internal/fresh"
+	"gostore/common/esreply"
 	"gostore/common/service"
 )
 
@@ -75,14 +76,15 @@ func (t *Transport) roundTrip(r *http.Request, base *http.Transport) (*http.Resp
 	return response, err
 }
 
-// send sends a request to one node. If that does not respond, it must pass a new check.
+// send sends a request to one node. If that does not respond, or a proxy responds in its place, it
+// must pass a new check.
 func (t *Transport) send(r *http.Request, base *http.Transport) (*http.Response, error) {
 	n, err := t.await(r.Context())
 	if err != nil {
 		return nil, err
 	}
 
-	response, err := base.RoundTrip(n.direct(r))
+	response, err := esreply.RoundTrip(base, n.direct(r))
 	if err != nil {
 		if r.Context().Err() == nil {
 			t.distrust(n)

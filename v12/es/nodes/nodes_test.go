@@ -18,12 +18,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gostore/common/esreply"
 )
 
 // fault says what is wrong with a fake node. The zero value is a healthy node in a cluster of three.
 type fault struct {
 	isDown      bool
 	hangsUp     bool // after it has read a request that is not a check
+	proxyStatus int  // a proxy responds with it in the place of the node
 	hasNoMaster bool
 	unreachable int           // voters that do not respond to it
 	removed     int           // nodes that the master no longer counts
@@ -103,7 +106,11 @@ func (f fault) serve(ctx context.Context, conn net.Conn) {
 			return
 		}
 		_, password, _ := r.BasicAuth()
-		text = fmt.Sprintf("%s%s %s %s", r.Host, r.RequestURI, body, password)
+		text = fmt.Sprintf("{%s%s %s %s}", r.Host, r.RequestURI, body, password)
+	}
+	if f.proxyStatus != 0 {
+		status = f.proxyStatus
+		text = "the page of a proxy"
 	}
 	_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d\r\n\r\n%s", status, text) // the client may have left
 }
@@ -120,7 +127,7 @@ func (n *network) put() (string, error) {
 	defer response.Body.Close()
 
 	text, err := io.ReadAll(response.Body)
-	return string(text), err
+	return strings.Trim(string(text), "{}"), err
 }
 
 func (n *network) requireUses(host string) {
@@ -284,6 +291,25 @@ func TestSlowNodeDelaysOnlyOneRequest(t *testing.T) {
 				n.requireUses("a")
 				require.Zero(t, time.Since(began), "b takes %v", delay)
 			}
+		})
+	}
+}
+
+// TestProxyAnswers checks that a node counts as down as soon as a proxy responds in its place. That
+// request fails, because it might have taken effect.
+func TestProxyAnswers(t *testing.T) {
+	for _, status := range []int{http.StatusOK, http.StatusNotFound, http.StatusConflict} {
+		simulate(t, "a,b", func(t *testing.T, n *network) {
+			n.requireUses("a")
+
+			n.set("a", fault{proxyStatus: status}, 0)
+			_, err := n.put()
+			require.ErrorIs(t, err, esreply.ErrForeign)
+			n.requireUses("b")
+
+			n.set("b", fault{proxyStatus: status}, trustPeriod)
+			_, err = n.put()
+			require.ErrorContains(t, err, "not from Elasticsearch")
 		})
 	}
 }
