@@ -40,10 +40,9 @@ func withTus(next http.Handler) http.Handler {
 		response.Header().Set("Tus-Resumable", TusVersion)
 
 		if method := r.Header.Get(methodOverride); method != "" {
+			AddLogField(response, "override", method)
 			if !mayOverride(r, method) {
-				response.Header().Set("Allow", "OPTIONS, POST")
-				Errorf(http.StatusMethodNotAllowed, "%s cannot stand for %.80s here: start an upload with POST, "+
-					"and send later requests to its Location", r.Method, method).write(response)
+				Handler(refuseOverride).ServeHTTP(response, r)
 				return
 			}
 
@@ -74,18 +73,20 @@ func isTusCreation(r *http.Request) bool {
 	return routeOf(r) == "objects" && (r.Method == http.MethodPost || hasTusHeader)
 }
 
-// mayOverride reports whether r may be handled as if it had this method. The URL that starts
-// uploads is also the object's, and a proxy may protect that by method. So there, an override
-// reaches only the methods of tus, and turns no read into a write.
+// mayOverride reports whether r may be handled as if it had this method. An upload starts at the
+// URL of its object, which a proxy may protect by method. So only a write may stand for a POST there.
 func mayOverride(r *http.Request, method string) bool {
-	if isForUpload(r) || method == r.Method {
+	if isForUpload(r) || method == r.Method || method == http.MethodOptions {
 		return true
 	}
 
-	switch r.Method {
-	case http.MethodGet, http.MethodHead, http.MethodOptions:
-		return method == http.MethodOptions
-	default:
-		return method == http.MethodOptions || method == http.MethodPost
-	}
+	isWrite := r.Method == http.MethodPut || r.Method == http.MethodPatch
+	return isWrite && method == http.MethodPost
+}
+
+func refuseOverride(_ http.ResponseWriter, r *http.Request) error {
+	err := Errorf(http.StatusMethodNotAllowed, "%.80s cannot stand for %.80s here: start an upload with POST, "+
+		"and send later requests to its Location", r.Method, r.Header.Get(methodOverride))
+	err.Header = http.Header{"Allow": {"OPTIONS, POST"}}
+	return err
 }

@@ -67,6 +67,8 @@ func TestMethodOverride(t *testing.T) {
 		{"POST /objects/cat", "GET", ""},
 		{"GET /objects/cat", "POST", ""},
 		{"OPTIONS /objects/cat", "POST", ""},
+		{"PROPFIND /objects/cat", "POST", ""},
+		{"DELETE /objects/cat", "POST", ""},
 		{"OPTIONS /versions/cat", "GET", "OPTIONS"},
 	} {
 		seen := ""

@@ -24,7 +24,7 @@ if [ ! -r $settings ]; then
 	exit 1
 fi
 
-# sh would read the file differently than systemd. The program does not, and warns of the lines that systemd ignores.
+# Unlike sh, the program reads the file as systemd does. It also warns of the lines that systemd ignores.
 exports=$($program settings $settings)
 for disk_settings in "${settings%/*}"/[0-9]*.env; do
 	if [ -r "$disk_settings" ]; then

@@ -437,11 +437,11 @@ func (a authorization) mismatchError(r *http.Request) error {
 		}
 	}
 
-	// curl 7 signs a hash of the body that it does not send.
+	// curl 7 signs the body's hash, but omits the header.
 	isInHeaders := r.Header.Get("Authorization") != ""
 	if isInHeaders && r.ContentLength != 0 && r.Header.Get("X-Amz-Content-Sha256") == "" {
 		return refuse("SignatureDoesNotMatch", "a request with a body needs the header X-Amz-Content-Sha256: "+
-			"send and sign the body's SHA-256 in hexadecimal, or UNSIGNED-PAYLOAD")
+			"send and sign the body's SHA-256 in hexadecimal, or UNSIGNED-PAYLOAD. Check the secret key too")
 	}
 
 	return refuse("SignatureDoesNotMatch", "the signature is wrong: check the secret key, "+

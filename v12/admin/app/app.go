@@ -104,8 +104,7 @@ func (a *admin) start(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	if a.maintenanceAddress != "" && !isHostAndPort(a.maintenanceAddress) {
-		return fmt.Errorf("--maintenance=%.80q is not HOST:PORT, such as localhost:12360, without http:// or a path",
-			a.maintenanceAddress)
+		return errors.New("--maintenance needs HOST:PORT, such as localhost:12360, without http:// or a path")
 	}
 
 	a.hasStarted = true

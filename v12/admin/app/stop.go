@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -25,7 +26,7 @@ func (a *admin) stopCommand() *cobra.Command {
 // checkStopName refuses a URL, because the answer would be no even if the service may be stopped.
 func checkStopName(_ *cobra.Command, args []string) error {
 	if strings.Contains(args[0], "/") {
-		return fmt.Errorf("%.80q is neither HOST:PORT nor a domain: write it without http:// or a path", args[0])
+		return errors.New("write HOST:PORT or a domain, without http:// or a path")
 	}
 	return nil
 }

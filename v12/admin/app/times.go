@@ -18,6 +18,7 @@ func timeLayouts() []string {
 		"2006-01-02 15:04:05MST",        // date --rfc-3339, Python
 		"2006-01-02 15:04MST",           // the same without seconds
 		"2006-01-02 15:04:05 MST",       // ls --full-time
+		"2006-01-02 15:04:05 MST MST",   // Go and Docker; the name after the offset has no effect
 		"2006-01-02 15:04 MST",          // the same without seconds
 		"Mon 2006-01-02 15:04:05 MST",   // systemctl status
 		"Mon Jan 2 15:04:05 MST 2006",   // date
@@ -33,6 +34,8 @@ func timeLayouts() []string {
 // parseTime returns the moment in a text, whose zone must be an offset, UTC or GMT. An error begins
 // with the quoted text.
 func parseTime(text string) (time.Time, error) {
+	text, _, _ = strings.Cut(text, ";") // systemctl status goes on with "; 2h ago"
+
 	for _, zone := range []string{"Z07:00", "Z0700", "Z07", "UTC", "GMT"} {
 		if moment, ok := matchTime(text, zone); ok {
 			return moment, nil

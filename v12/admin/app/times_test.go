@@ -25,6 +25,8 @@ func TestParseTime(t *testing.T) {
 		"2027-01-06 05:12+08":                 minute,
 		"2027-01-05 21:12 utc":                minute,
 		"Tue 2027-01-05 21:12:30 UTC":         second,
+		"Tue 2027-01-05 21:12:30 UTC; 2h ago": second,
+		"2027-01-06 05:12:30 +0800 CST":       second,
 		"Wed 2027-01-06 01:12:30 +04":         second,
 		"Tue Jan  5 21:12:30 UTC 2027":        second,
 		"Wed Jan  6 02:57:30 +0545 2027":      second,

@@ -58,7 +58,7 @@ func (f *File) readLine(s *scanner) error {
 		return fmt.Errorf("line %d is not UTF-8, so systemd cannot read the file", line)
 	}
 	if strings.ContainsAny(value, lineEnds) {
-		f.warn(line, "opens a quote, and does not close it. The lines after it are part of its value")
+		f.warn(line, "opens a quote that includes the next lines: check that it is closed")
 	}
 
 	if !validName.MatchString(name) {

@@ -17,7 +17,8 @@ import (
 // The map is the history of the store's members. Each change sets the weight of a data service: its
 // share of all shards, or 0 if it leaves.
 func (m *Members) updatedChanges(ctx context.Context, heard []string) []placement.Change {
-	beats := m.beatsByID(heard)
+	trueBeats := m.beatsByID(heard)
+	beats := withInflatedWeights(trueBeats, m.Map())
 
 	// If a disk has a new address, correct its existing changes. That moves no shards, because
 	// the ID of a disk decides which shards it gets, not its address.
@@ -27,8 +28,6 @@ func (m *Members) updatedChanges(ctx context.Context, heard []string) []placemen
 			changes[i].Address = beat.Address
 		}
 	}
-
-	changes = deflated(changes, m.Map().Members(), beats)
 
 	var down []placement.Change
 	for _, member := range m.Map().Members() {
@@ -45,7 +44,8 @@ func (m *Members) updatedChanges(ctx context.Context, heard []string) []placemen
 	departures := m.departures(down, joins)
 
 	m.isSettled.Store(len(down) == 0 && len(admitted) == 0)
-	return slices.Concat(changes, departures, joins)
+	changes = slices.Concat(changes, departures, joins)
+	return deflated(changes, trueBeats)
 }
 
 // beatsByID returns the newest heartbeat of each disk at these addresses.

@@ -36,8 +36,25 @@ func TestDeflated(t *testing.T) {
 		saved := slices.Clone(test.saved)
 		beats := map[string]heartbeat.Beat{"a": beat(100, 256), "b": test.b}
 
-		require.Equal(t, test.want, deflated(saved, saved[1:3], beats), name)
+		require.Equal(t, test.want, deflated(saved, beats), name)
 		require.Equal(t, test.saved, saved, name)
 		require.False(t, beats["a"].Differs(saved[1]), "%s: a must not join again with another weight", name)
 	}
+}
+
+// TestChangesFitInflatedMap lets a disk join and another change its domain, while a member is down. With its true
+// weight, each would get a 256th of its share.
+func TestChangesFitInflatedMap(t *testing.T) {
+	beats := map[string]heartbeat.Beat{}
+	for _, id := range []string{"moved", "joins"} {
+		beats[id] = heartbeat.Beat{Change: placement.Change{ID: id, Weight: 100, Domain: "new"}, Inflation: 256}
+	}
+
+	inflated := placement.NewMap([]placement.Change{{ID: "moved", Weight: 25700}, {ID: "down", Weight: 25700}})
+	fitting := withInflatedWeights(beats, inflated)
+	require.Equal(t, placement.Change{ID: "moved", Weight: 25700, Domain: "new"}, fitting["moved"].Change)
+	require.EqualValues(t, 25600, fitting["joins"].Weight)
+
+	corrected := placement.NewMap([]placement.Change{{ID: "moved", Weight: 100}, {ID: "down", Weight: 100}})
+	require.Equal(t, beats, withInflatedWeights(beats, corrected))
 }

@@ -12,7 +12,7 @@ import (
 // maxInput is more than any secret takes, even in UTF-16.
 const maxInput = 1024
 
-// Read returns the text in r, without a byte order mark or outer white space. It may be in UTF-16.
+// Read returns the text in r, without a byte order mark or outer white space. r may hold UTF-16.
 func Read(r io.Reader) (string, error) {
 	decoded := transform.NewReader(io.LimitReader(r, maxInput), unicode.BOMOverride(transform.Nop))
 

@@ -28,6 +28,9 @@ func ParseSize(text string) (int64, error) {
 	if strings.Contains(text, ",") { // ParseBytes would read 1,5 as 15
 		return 0, commaError(text)
 	}
+	if fractionOfByte.MatchString(text) {
+		return 0, fmt.Errorf("%.40q is not a whole number of bytes: remove the point, or add a unit such as GiB", text)
+	}
 
 	size, err := humanize.ParseBytes(strings.TrimPrefix(text, "+"))
 	if err != nil || size > math.MaxInt64 {
@@ -61,8 +64,6 @@ func checkedSize(env *service.Env, name, text string, minimum int64) int64 {
 		start := vague[1] + strings.ToUpper(vague[2])
 		env.Invalidf("%s=%.40q is ambiguous: write %siB for a power of 1024, or %sB for a power of 1000",
 			name, text, start, start)
-	case fractionOfByte.MatchString(text):
-		env.Invalidf("%s=%.40q is not a whole number of bytes: remove the point, or add a unit such as GiB", name, text)
 	case size < minimum:
 		env.Invalidf("%s=%.40q is less than %s", name, text, humanize.IBytes(uint64(minimum)))
 	}

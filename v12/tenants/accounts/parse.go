@@ -17,7 +17,7 @@ var (
 	validKey = regexp.MustCompile(`^\w[\w.@-]{0,127}$`)
 
 	notPrintable = regexp.MustCompile(`[^[:graph:]]`)
-	quoted       = regexp.MustCompile(`^(".*"|'.*')$`)
+	quoted       = regexp.MustCompile(`^(".*"|'.*')[,;]?$`) // also as a line of JSON
 )
 
 var errInvalidKey = errors.New("a key has up to 128 letters, digits and _ . @ -, and begins with none of . @ -")

@@ -46,6 +46,7 @@ func TestCredentials(t *testing.T) {
 		"password\nmore\n":       "several lines",
 		"“password”":             "curly quote",
 		`"password"` + "\n":      "in quotes",
+		`"password",`:            "in quotes",
 		"\ufeff'password' \r\n":  "in quotes",
 	} {
 		_, err := ReadSecret(strings.NewReader(input))
