@@ -67,15 +67,15 @@ func (g *Index) hear(heartbeat rabbitmq.Message) {
 	}
 }
 
-// Admit returns a 503 if the index has replaced a lost one, or if no data service could object yet.
-// An index that a data service has confirmed is always admitted.
+// Admit returns a 503 if the index has replaced a lost one, or until the first heartbeats have
+// arrived. It always admits an index that a data service has confirmed.
 func (g *Index) Admit(ctx context.Context) error {
 	ours, err := g.metadata.StoreID(ctx)
 	if err != nil {
 		return err
 	}
 
-	// Ask first, so that every heartbeat behind a yes has also been heard here.
+	// This comes first: once the data services are known, hear has seen their heartbeats too.
 	unknownErr := g.dataServicesReady()
 
 	if g.isDisputed(ours) {
