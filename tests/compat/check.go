@@ -193,7 +193,8 @@ func (s store) replaceDisk(p *cluster.Process) {
 func (s store) replay(exchanges []exchange) {
 	for _, saved := range exchanges {
 		got := responseFacts(s.t, s.send(saved.request, nil))
-		assert.Equal(s.t, saved.Response, got.limitedTo(saved.Response), "%+v", saved.request)
+		want := saved.Response.withoutLastMarkers()
+		assert.Equal(s.t, want, got.limitedTo(want), "%+v", saved.request)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -41,6 +42,18 @@ func (f facts) limitedTo(old facts) facts {
 		}
 	}
 	return limited
+}
+
+// withoutLastMarkers removes the marker that 1.x sent on the last page of parts. It made some clients
+// ask for the next page forever.
+func (f facts) withoutLastMarkers() facts {
+	kept := maps.Clone(f)
+	for _, list := range []string{"", ".ObjectParts"} {
+		if f[list+".IsTruncated"] == "false" {
+			delete(kept, list+".NextPartNumberMarker")
+		}
+	}
+	return kept
 }
 
 // responseFacts returns what a client may rely on. Of an error, that is only the status and the code.

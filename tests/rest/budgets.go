@@ -257,12 +257,14 @@ func knownLoops() []string {
 		"clock.Watcher.Run", "members.Members.Run", "nodes.Transport.watch", "peer.Client.Probe",
 		"rabbitmq.Client.Run", "rabbitmq.session.checkLoop", "rabbitmq.session.replyLoop", "rabbitmq.session.sendLoop",
 		"rabbitmq.session.subscriptionLoop", "rabbitmq.session.watchAlarm",
+		"rabbitmq.watchedSocket.Read", // the reader of the AMQP library
 
 		// A data service.
 		"heartbeat.Announce", "probe.Disk.Run", "files.RunUntilDone",
 		"temp.Uploads.Sweep", "maintenance.SweepQuarantine",
 
 		// An API service.
+		"httpd.ServeTus",
 		"vitals.Reporter.Run", "gate.Gate.Run", "accounts.Directory.Run", "quota.Ledger.Run", "erasure.Repairer.Run",
 
 		// Maintenance.

@@ -476,7 +476,7 @@ func (a authorization) mismatchError(r *http.Request) error {
 	isInHeaders := r.Header.Get("Authorization") != ""
 	if isInHeaders && r.ContentLength != 0 && r.Header.Get("X-Amz-Content-Sha256") == "" {
 		return refuse("SignatureDoesNotMatch", "a request with a body needs the header X-Amz-Content-Sha256: "+
-			"send and sign the body's SHA-256 in hexadecimal, or UNSIGNED-PAYLOAD. Check the secret key too")
+			"send and sign the body's SHA-256 in hexadecimal, or UNSIGNED-PAYLOAD")
 	}
 
 	return refuse("SignatureDoesNotMatch", "the signature is wrong: check the secret key, "+
