@@ -51,7 +51,6 @@ test_admin() {
 
 # gostore-admin must get from a file what systemd gets, and report the lines that it drops.
 test_settings() {
-	local name from_systemd
 	sed 's/$/\r/' >odd.env <<-'END'
 		A = spaces around
 		B=https://a.example, https://b.example # no comment
@@ -61,10 +60,19 @@ test_settings() {
 		F: secret
 	END
 
-	for name in A B C D E F; do
-		from_systemd=$(systemd-run --quiet --pipe --property EnvironmentFile="$PWD/odd.env" printenv $name || true)
-		cmp <(echo "$from_systemd") <(eval "$(gostore-admin settings odd.env 2>/dev/null)" && echo "${!name:-}")
-	done
+	cat >/etc/systemd/system/print-settings.service <<-END
+		[Service]
+		Type=oneshot
+		EnvironmentFile=$PWD/odd.env
+		ExecStart=env
+		StandardOutput=truncate:$PWD/systemd.out
+	END
+	systemctl daemon-reload
+	systemctl start print-settings
+
+	(eval "$(gostore-admin settings odd.env 2>/dev/null)" && env) >admin.out
+	diff <(grep '^[A-F]=' systemd.out | sort) <(grep '^[A-F]=' admin.out | sort)
+	expect "the settings" 4 "$(grep -c '^[A-F]=' admin.out)"
 	test ! -e ran
 
 	sed 's/=/ = /; s/$/\r/' settings.copy | cat - odd.env >$settings
