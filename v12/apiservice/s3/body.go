@@ -32,8 +32,6 @@ type verifyingBody struct {
 	md5       hash.Hash
 	algorithm string // of the checksum
 	checksum  hash.Hash
-	summing   sync.WaitGroup // the goroutine that writes sumBuffer to md5 and checksum
-	sumBuffer []byte
 
 	lastCheck      func() error      // called after the verification; may still refuse the body
 	versionHeaders map[string]string // get the ETag and the checksum once all checks have passed
@@ -102,6 +100,9 @@ func (b *verifyingBody) start(header http.Header) error {
 	b.md5 = md5.New()
 	b.algorithm = algorithm
 	b.checksum = newHash(algorithm)
+	if algorithm == "Md5" {
+		b.checksum = b.md5
+	}
 	b.wantChecksum = wantChecksum
 	return nil
 }
@@ -109,8 +110,7 @@ func (b *verifyingBody) start(header http.Header) error {
 // Read implements io.Reader. It returns io.EOF only if the whole content has passed all checks.
 func (b *verifyingBody) Read(p []byte) (int, error) {
 	limit := min(int64(len(p)), b.remaining, maxReadSize)
-	n, err := b.Payload.Read(p[:limit])
-	b.sumInBackground(p[:n])
+	n, err := b.readAndSum(p[:limit])
 	b.remaining -= int64(n)
 
 	atEOF := err == io.EOF
@@ -134,19 +134,44 @@ func (b *verifyingBody) Read(p []byte) (int, error) {
 	return n, io.EOF
 }
 
-// maxReadSize limits the bytes of one Read, and so the memory for sumBuffer.
-const maxReadSize = 256 << 10
+const (
+	// maxReadSize limits the bytes that one Read waits for.
+	maxReadSize = 1 << 20
+	// sumStep is how many bytes go to the hashes at a time.
+	sumStep = 128 << 10
+)
 
-// sumInBackground adds p to the MD5 and the checksum, while the caller computes the SHA-256. For a
-// single client that is a quarter faster. It works on a copy, so the caller may overwrite p.
-func (b *verifyingBody) sumInBackground(p []byte) {
-	b.summing.Wait()
-	b.sumBuffer = append(b.sumBuffer[:0], p...)
+// readAndSum fills p, unless the payload ends or fails. It hashes each step of p while the next one
+// arrives, and returns when all are hashed.
+func (b *verifyingBody) readAndSum(p []byte) (size int, err error) {
+	var summing sync.WaitGroup
+	summed := 0
+	for size < len(p) && err == nil {
+		if size-summed >= sumStep {
+			step := p[summed:size]
+			summed = size
 
-	b.summing.Go(func() {
-		b.md5.Write(b.sumBuffer)
-		b.checksum.Write(b.sumBuffer)
-	})
+			summing.Wait()
+			summing.Go(func() { b.sum(step) })
+		}
+
+		var n int
+		end := min(summed+sumStep, len(p))
+		n, err = b.Payload.Read(p[size:end])
+		size += n
+	}
+
+	summing.Wait()
+	b.sum(p[summed:size])
+	return size, err
+}
+
+// sum adds the next bytes to the MD5 and the checksum.
+func (b *verifyingBody) sum(p []byte) {
+	b.md5.Write(p)
+	if b.checksum != b.md5 {
+		b.checksum.Write(p)
+	}
 }
 
 // verify compares the content with what the client has announced. If everything matches, it fills
@@ -168,7 +193,6 @@ func (b *verifyingBody) verify(atEOF bool) error {
 		return refuse("MalformedTrailerError", "%s announces %.80q, but it is missing", trailerHeader, b.trailerName)
 	}
 
-	b.summing.Wait()
 	md5Sum := b.md5.Sum(nil)
 	gotMD5 := base64.StdEncoding.EncodeToString(md5Sum)
 	if b.wantMD5 != "" && gotMD5 != b.wantMD5 {

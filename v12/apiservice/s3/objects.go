@@ -155,8 +155,6 @@ func (s *Service) storeRequestBody(
 func (s *Service) storeBody(
 	ctx context.Context, r *request, version es.Metadata, body *verifyingBody, condition leases.Condition,
 ) (es.Metadata, error) {
-	defer body.summing.Wait()
-
 	headers := version.Headers
 	body.lastCheck = func() error { return s.prepareToAdd(r, headers) }
 
