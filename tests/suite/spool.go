@@ -15,8 +15,13 @@ import (
 	"gostore/tools/cluster"
 )
 
-// receivingBuffers is how many pieces an API service receives in memory. Others arrive in files.
-const receivingBuffers = 4
+// receivingBuffers returns how many pieces an API service with 1 GiB receives in memory. Others arrive in files.
+func (s *Store) receivingBuffers() int {
+	if pipelining().has(s.chapter) {
+		return 8
+	}
+	return 4
+}
 
 // slowPatch is a PATCH of a whole upload, whose body the test sends bit by bit.
 type slowPatch struct {
@@ -90,12 +95,20 @@ func trickleDuring(patches []*slowPatch, do func() error) error {
 	}
 }
 
+// slowClients returns a number of clients that is far above that of the buffers.
+func (s *Store) slowClients() int {
+	if pipelining().has(s.chapter) {
+		return 100 // chapters 6 to 8 admit only 64 bodies
+	}
+	return longOr(60, 3*s.receivingBuffers())
+}
+
 // slowUploads has more slow clients than buffers. A fast upload must finish meanwhile, and no byte
 // may be stored twice.
 func slowUploads(t *testing.T, s *Store) {
 	s = s.Quiet(t)
 	const size = 4 * Stripe
-	slow := s.beginPatches(t, longOr(60, 3*receivingBuffers), size)
+	slow := s.beginPatches(t, s.slowClients(), size)
 
 	require.NoError(t, trickleDuring(slow, func() error {
 		_, err := s.tryUpload(t.Context(), NewBody(2*MaxPiece))
@@ -132,7 +145,7 @@ func (s *Store) RequireStoredOnce(t *testing.T, uploaded int64) {
 // API service drops the bytes that have arrived in a file.
 func spooledUploadBreaksOff(t *testing.T, s *Store) {
 	const size = 2000
-	slow := s.beginPatches(t, receivingBuffers+1, size)
+	slow := s.beginPatches(t, s.receivingBuffers()+1, size)
 
 	for _, p := range slices.Backward(slow) { // the first ones hold the buffers
 		_ = p.conn.Close() // the request may have timed out already
@@ -152,7 +165,7 @@ func spooledUploadBreaksOff(t *testing.T, s *Store) {
 func stopInMidPatch(t *testing.T, s *Store) {
 	s = s.Quiet(t)
 	const size = 4 * Stripe
-	slow := s.beginPatches(t, receivingBuffers+1, size)
+	slow := s.beginPatches(t, s.receivingBuffers()+1, size)
 
 	require.NoError(t, trickleDuring(slow, s.Cluster.API[0].Stop))
 
@@ -173,7 +186,7 @@ func spoolIsFull(t *testing.T, s *Store) {
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "SPOOL_DIR="+dir, "GOMEMLIMIT=1GiB") })
 
 	const size = 4 * Stripe
-	slow := s.beginPatches(t, receivingBuffers+1, size)
+	slow := s.beginPatches(t, s.receivingBuffers()+1, size)
 	AwaitLine(t, s.Cluster.API[0].LogFile(), "status=503.*SPOOL_DIR.*no space left")
 
 	var refused []Upload

@@ -63,6 +63,8 @@ func maintaining() capability { return capability{since: 8} } // orphans are rem
 // repairs follow a plan: they have an order and a rate, surplus copies go, and the report says what may still fail
 func planning() capability { return capability{since: 11} }
 
+func pipelining() capability { return capability{since: 12} } // a piece arrives while earlier ones are stored
+
 func dropsLists() capability { return capability{since: 12} } // a tombstone lists its blobs only until they are gone
 
 func locatesOverHTTP() capability { return capability{since: 8} } // while the broker has an alarm
@@ -327,6 +329,8 @@ func resumeTests() []Test {
 		{"UploadOfTheFuture", resuming(), uploadOfTheFuture, Shared},
 		{"UploadOfThePast", resuming(), uploadOfThePast, Shared},
 		{"DisksFillUpDuringUpload", resuming(), disksFillUpDuringUpload, OwnStore},
+		{"PiecesFailAtEachStep", pipelining(), piecesFailAtEachStep, OwnStore | Simulated},
+		{"UploadsStayInBudget", pipelining(), uploadsStayInBudget, OwnStore},
 		{"SlowUploads", resuming(), slowUploads, OwnStore | Simulated},
 		{"SpoolIsFull", resuming(), spoolIsFull, OwnStore},
 		{"StopInMidPatch", resuming(), stopInMidPatch, Alone | OwnStore | Simulated},

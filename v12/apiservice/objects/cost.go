@@ -17,9 +17,12 @@ const (
 	// copyMemory is for the buffers through which a PUT streams its body and its six shards.
 	copyMemory = 768 << 10
 
+	// spoolBuffer is for copying a piece into a file.
+	spoolBuffer = 256 << 10
+
 	// requestMemory is for receiving a body in pieces. The buffers for whole pieces do not count:
 	// their number is fixed, and all requests share them.
-	requestMemory = 384 << 10
+	requestMemory = spoolBuffer + 128<<10
 )
 
 // getCost returns what a GET needs to send length bytes of a version.

@@ -14,11 +14,8 @@ import (
 func TestSmallUploadNeedsNoCutter(t *testing.T) {
 	u := &Upload{first: es.Record{Object: &es.Metadata{Size: 10}}}
 
-	var stored []byte
-	require.NoError(t, u.cut(strings.NewReader("abc"), func(piece []byte) error {
-		stored = piece
-		return nil
-	}))
-	require.Equal(t, "abc", string(stored))
-	require.Equal(t, 10, cap(stored))
+	got, err := u.receive(strings.NewReader("abc"))
+	require.NoError(t, err)
+	require.Equal(t, "abc", string(got.bytes))
+	require.Equal(t, 10, cap(got.bytes))
 }

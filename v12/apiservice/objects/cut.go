@@ -8,46 +8,25 @@ import (
 	"gostore/chapter12/internal/buffers"
 )
 
-// maxBuffers is how many pieces can arrive in memory at the same time. Others arrive in files, and
-// the same number of those can be loaded into memory to be stored.
-const maxBuffers = 4
-
-// cutter cuts bodies into pieces, each small enough to hold in memory and store as one blob. It is
-// safe for concurrent use.
-//
-// Each buffer needs a permit from one of two semaphores. A slow client can hold a permit of
-// receiving for hours, so requests wait only for those of loaded.
-type cutter struct {
-	receiving chan struct{} // for pieces that are arriving from a client
-	loaded    chan struct{} // for pieces that have arrived in a file
-	spoolDir  string
-	memory    *buffers.Pool
+// piece is a part of a body, in memory.
+type piece struct {
+	bytes   []byte // the owner may use its whole capacity
+	release func() // the owner must call it, even if there are no bytes
 }
 
-func newCutter(spoolDir string, permits int) *cutter {
-	return &cutter{
-		receiving: make(chan struct{}, permits),
-		loaded:    make(chan struct{}, permits),
-		spoolDir:  spoolDir,
-		memory:    buffers.New(MaxPiece),
-	}
+// inOwnBuffer returns a piece whose buffer belongs to no cutter.
+func inOwnBuffer(bytes []byte) piece {
+	return piece{bytes: bytes, release: func() {}}
 }
 
-// buffersFor returns how many buffers of each kind the cutter gets. Together they take an eighth of
-// the memory limit at most, unless that is too little for one.
-func buffersFor(memoryLimit int64) int {
-	const kinds = 2
-	fitting := int(memoryLimit / 8 / kinds / MaxPiece)
-	return max(1, min(fitting, maxBuffers))
-}
+// receiveFunc returns the next piece of a body. After an error, the piece has the bytes that have
+// arrived.
+type receiveFunc func(body io.Reader) (piece, error)
 
-// storeFunc stores a piece. It may use the whole capacity of the slice, until it returns.
-type storeFunc func(piece []byte) error
-
-// cut reads a body and calls store for each piece. All but the last have MaxPiece bytes,
-// however slow the client is. If the body breaks off, cut stores what has arrived and returns the
-// error.
-func (c *cutter) cut(body io.Reader, store storeFunc) error {
+// cut reads a body, and hands each piece to take, which then owns it. All pieces but the last are
+// full, however slow the client is. If the body breaks off, take gets what has arrived, and cut
+// returns the error.
+func cut(body io.Reader, receive receiveFunc, take func(piece) error) error {
 	reader := bufio.NewReader(body)
 	for {
 		_, err := reader.Peek(1) // a piece begins with its first byte, so none is empty
@@ -58,95 +37,111 @@ func (c *cutter) cut(body io.Reader, store storeFunc) error {
 			return err
 		}
 
-		if err := c.cutPiece(reader, store); err != nil {
+		next, readErr := receive(reader)
+		if !isWorthStoring(len(next.bytes), readErr) {
+			next.release()
+			return readErr
+		}
+
+		takeErr := take(next)
+		if err := errors.Join(takeErr, readErr); err != nil {
 			return err
 		}
 	}
 }
 
-// cut is like cutter.cut. But a small object gets a buffer of its own, so that it never waits
-// behind the pieces of large ones.
-func (u *Upload) cut(body io.Reader, store storeFunc) error {
-	if u.Size() <= MaxSmall {
-		return fillAndStore(make([]byte, u.Size()), body, store)
-	}
-	return u.cutter.cut(body, store)
-}
-
-// cutPiece receives the next piece, and stores what has arrived, even if the body fails.
-func (c *cutter) cutPiece(body io.Reader, store storeFunc) error {
-	piece, release, readErr := c.receive(body)
-	defer release()
-	if !isWorthStoring(len(piece), readErr) {
-		return readErr
+// receive is a receiveFunc. A small object gets a buffer of its own, so that it never waits behind
+// the pieces of large ones.
+func (u *Upload) receive(body io.Reader) (piece, error) {
+	if u.Size() > MaxSmall {
+		return u.cutter.receive(body)
 	}
 
-	storeErr := store(piece)
-	return errors.Join(storeErr, readErr)
+	buffer := make([]byte, u.Size())
+	size, err := fill(buffer, body)
+	return inOwnBuffer(buffer[:size]), err
 }
 
-// receiveFunc returns the next piece of a body. After an error, the piece has the bytes that have
-// arrived. The caller must always call release.
-type receiveFunc func(body io.Reader) (piece []byte, release func(), err error)
+// cutter receives pieces of MaxPiece bytes, in a fixed amount of memory. It is safe for concurrent
+// use.
+//
+// Each buffer needs a permit from one of two semaphores. A slow client can hold a permit of
+// receiving for hours, so requests wait only for those of storing.
+type cutter struct {
+	receiving chan struct{} // for pieces that are arriving in memory
+	storing   chan struct{} // for pieces that have arrived
+	spoolDir  string
+	memory    *buffers.Pool
+}
+
+func newCutter(spoolDir string, permits int) *cutter {
+	return &cutter{
+		receiving: make(chan struct{}, permits),
+		storing:   make(chan struct{}, permits),
+		spoolDir:  spoolDir,
+		memory:    buffers.New(MaxPiece),
+	}
+}
+
+// buffersFor returns how many buffers of each kind the cutter gets. Together they take an eighth of
+// the memory limit at most, unless that is too little for one.
+func buffersFor(memoryLimit int64) int {
+	const kinds = 2
+	fitting := int(memoryLimit / 8 / kinds / MaxPiece)
+	return max(1, fitting)
+}
 
 // receive is a receiveFunc that uses a file only if no buffer is free.
-func (c *cutter) receive(body io.Reader) (piece []byte, release func(), err error) {
-	piece, release, err = c.receiveInBuffer(body)
+func (c *cutter) receive(body io.Reader) (piece, error) {
+	next, err := c.receiveInBuffer(body)
 	if errors.Is(err, errNoBuffer) {
-		return c.throughFile(body)
+		return c.receiveInFile(body)
 	}
-	return piece, release, err
+	return next, err
 }
 
 // errNoBuffer means that no buffer for a piece is free. Nothing of the body was read.
 var errNoBuffer = errors.New("no buffer is free")
 
 // receiveInBuffer is a receiveFunc that returns errNoBuffer instead of using a file.
-func (c *cutter) receiveInBuffer(body io.Reader) (piece []byte, release func(), err error) {
+func (c *cutter) receiveInBuffer(body io.Reader) (piece, error) {
 	select {
 	case c.receiving <- struct{}{}:
-		return c.throughMemory(body, c.receiving)
+		defer func() { <-c.receiving }()
 	default:
-		return nil, func() {}, errNoBuffer
-	}
-}
-
-// throughMemory reads a piece into a buffer. The caller holds one of permits, which release frees.
-func (c *cutter) throughMemory(source io.Reader, permits chan struct{}) (piece []byte, release func(), err error) {
-	buffer := c.memory.Get(MaxPiece)
-	release = func() {
-		c.memory.Put(buffer)
-		<-permits
+		return inOwnBuffer(nil), errNoBuffer
 	}
 
-	size, err := fill(buffer, source)
-	return buffer[:size], release, err
+	next, err := c.read(body)
+	c.storing <- struct{}{}
+	return next, err
 }
 
-// fillAndStore reads into buffer, and stores what has arrived, even if the source fails.
-func fillAndStore(buffer []byte, source io.Reader, store storeFunc) error {
-	size, readErr := fill(buffer, source)
-	if !isWorthStoring(size, readErr) {
-		return readErr
-	}
-
-	storeErr := store(buffer[:size])
-	return errors.Join(storeErr, readErr)
-}
-
-// throughFile receives a piece in a temporary file. Only then does it wait for a buffer.
-func (c *cutter) throughFile(body io.Reader) (piece []byte, release func(), err error) {
+// receiveInFile is a receiveFunc that uses a temporary file. Only then does it wait for a buffer.
+func (c *cutter) receiveInFile(body io.Reader) (piece, error) {
 	file, err := newSpoolFile(c.spoolDir)
 	if err != nil {
-		return nil, func() {}, err
+		return inOwnBuffer(nil), err
 	}
 	defer file.Close() // its bytes are no longer needed
 
-	size, copyErr := io.Copy(file, io.LimitReader(body, MaxPiece))
+	size, copyErr := io.CopyBuffer(file, io.LimitReader(body, MaxPiece), make([]byte, spoolBuffer))
 
-	c.loaded <- struct{}{}
-	piece, release, loadErr := c.throughMemory(io.NewSectionReader(file, 0, size), c.loaded)
-	return piece, release, errors.Join(loadErr, copyErr)
+	c.storing <- struct{}{}
+	next, loadErr := c.read(io.NewSectionReader(file, 0, size))
+	return next, errors.Join(loadErr, copyErr)
+}
+
+// read fills a buffer. Releasing the piece frees a permit of storing, which the caller must take.
+func (c *cutter) read(source io.Reader) (piece, error) {
+	buffer := c.memory.Get(MaxPiece)
+	release := func() {
+		c.memory.Put(buffer)
+		<-c.storing
+	}
+
+	size, err := fill(buffer, source)
+	return piece{bytes: buffer[:size], release: release}, err
 }
 
 // fill reads until the buffer is full or the source ends, and returns the number of bytes. Unlike

@@ -31,7 +31,18 @@ func (b slowBody) Read(p []byte) (int, error) {
 	return b.Reader.Read(p[:min(len(p), 1<<20)])
 }
 
+// maxBuffers is how many buffers of each kind the cutters of the tests have.
+const maxBuffers = 4
+
 func discard([]byte) error { return nil }
+
+// cut passes the pieces of a body to store, one after the other.
+func (c *cutter) cut(body io.Reader, store func([]byte) error) error {
+	return cut(body, c.receive, func(next piece) error {
+		defer next.release()
+		return store(next.bytes)
+	})
+}
 
 // busyCutter returns a cutter in which slow clients hold all the buffers that they can get.
 func busyCutter(dir string) *cutter {
@@ -100,7 +111,8 @@ func TestPiecesWaitInFiles(t *testing.T) {
 		}
 		synctest.Wait()
 
-		require.EqualValues(t, 2*maxBuffers, inMemory.Load())
+		require.EqualValues(t, maxBuffers, inMemory.Load())
+		require.Len(t, c.receiving, maxBuffers)
 		names, err := os.ReadDir(c.spoolDir)
 		require.NoError(t, err)
 		require.Empty(t, names)
@@ -135,7 +147,7 @@ func TestFailedPiece(t *testing.T) {
 		require.ErrorIs(t, c.cut(body, func([]byte) error { return failed }), failed)
 		require.Equal(t, 1, body.Len())
 		require.Len(t, c.receiving, permits)
-		require.Empty(t, c.loaded)
+		require.Empty(t, c.storing)
 	})
 }
 

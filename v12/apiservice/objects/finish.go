@@ -21,7 +21,7 @@ const pageSize = 1000
 // ends the upload instead and returns an error.
 func (u *Upload) Finish(ctx context.Context) error {
 	if u.last.Number == 0 { // nothing was received, but an empty object needs a piece too
-		if err := u.addPiece(ctx, nil); err != nil {
+		if err := u.addEmptyPiece(ctx); err != nil {
 			return err
 		}
 	}

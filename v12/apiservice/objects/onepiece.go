@@ -39,8 +39,8 @@ func (s *Service) putOnePiece(ctx context.Context, version es.Metadata, body io.
 func (s *Service) receiveBlob(ctx context.Context, body io.Reader, version es.Metadata,
 	receive receiveFunc) (es.Blob, time.Time, error) {
 	sum := sha256.New()
-	piece, release, err := receive(io.TeeReader(body, sum))
-	defer release()
+	content, err := receive(io.TeeReader(body, sum))
+	defer content.release()
 	if err != nil {
 		return es.Blob{}, time.Time{}, err
 	}
@@ -49,8 +49,8 @@ func (s *Service) receiveBlob(ctx context.Context, body io.Reader, version es.Me
 		return es.Blob{}, time.Time{}, err
 	}
 
-	blob := es.Blob{Hash: hash.Hash(sum.Sum(nil)), Size: int64(len(piece))}
-	leasedUntil, err := s.putBlob(ctx, version, blob.Hash, piece)
+	blob := es.Blob{Hash: hash.Hash(sum.Sum(nil)), Size: int64(len(content.bytes))}
+	leasedUntil, err := s.putBlob(ctx, version, blob.Hash, content.bytes)
 	return blob, leasedUntil, err
 }
 

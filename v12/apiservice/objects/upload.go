@@ -10,14 +10,10 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"sync"
 	"time"
 
 	"gostore/chapter12/blobs/leases"
 	"gostore/chapter12/es"
-	"gostore/chapter12/rs"
-	"gostore/chapter12/tenants/quota"
-	"gostore/common/hash"
 	"gostore/common/httpd"
 )
 
@@ -178,15 +174,7 @@ func (u *Upload) append(ctx context.Context, body io.Reader, length int64) error
 		}
 	}
 
-	err := u.cut(wanted, func(piece []byte) error {
-		if err := u.addPiece(ctx, piece); err != nil {
-			return err
-		}
-
-		quota.ClaimOf(ctx).Add(int64(len(piece)))
-		return nil
-	})
-	if err != nil {
+	if err := u.addPieces(ctx, wanted); err != nil {
 		return err
 	}
 	if u.Offset() < u.Size() {
@@ -202,61 +190,6 @@ func (u *Upload) append(ctx context.Context, body io.Reader, length int64) error
 			"the body has more than the %d bytes that were missing: the rest was ignored", missing)
 	}
 	return nil
-}
-
-// addPiece stores the next piece, and only then records it. So an offset that a client has seen is
-// durable.
-func (u *Upload) addPiece(ctx context.Context, piece []byte) error {
-	blobHash := u.hashPiece(piece)
-	next := es.Piece{Offset: u.Offset(), Before: u.last.Number, Count: 1}
-	next.Sum, _ = u.sum.(encoding.BinaryMarshaler).MarshalBinary() // never fails for SHA-256
-	if u.last.Piece != nil {
-		next.Count = u.last.Count + 1
-	}
-
-	piece = u.mergeShortPieces(ctx, piece, &next)
-	if next.Offset < u.Offset() { // earlier pieces were merged into it
-		blobHash = hash.Of(piece)
-	}
-
-	size := int64(len(piece))
-	missing := u.Size() - next.Offset - size
-	if err := checkPieceLimit(next.Count, missing); err != nil {
-		return err
-	}
-	if err := u.leaseClient.CheckPiece(ctx, *u.first.Object); err != nil {
-		return err
-	}
-
-	leasedUntil, err := u.blobs.Put(ctx, blobHash, piece)
-	if err != nil {
-		return u.leaseClient.NoteOrphan(ctx, err)
-	}
-
-	blob := es.Blob{Hash: blobHash, Size: size}
-	err = u.addLeasedRecord(ctx, es.Record{Blob: blob, Piece: &next}, leasedUntil)
-	if errors.Is(err, es.ErrExists) {
-		err = leases.NotAdded(u.ConflictError(ctx))
-	}
-	if err != nil {
-		return u.leaseClient.NoteOrphan(ctx, leases.WithOrphan(err, blob))
-	}
-	return nil
-}
-
-// hashPiece adds the next piece to u.sum, and returns the piece's own hash. For the first piece
-// both are the same. For the others it computes them concurrently.
-func (u *Upload) hashPiece(piece []byte) hash.Hash {
-	if u.Offset() == 0 {
-		u.sum.Write(piece) // never fails
-		return hash.Hash(u.sum.Sum(nil))
-	}
-
-	var summing sync.WaitGroup
-	defer summing.Wait()
-	summing.Go(func() { u.sum.Write(piece) })
-
-	return hash.Of(piece)
 }
 
 // checkPieceLimit returns a 413 if an object has too few pieces left for its missing bytes.
@@ -283,58 +216,4 @@ func (u *Upload) ConflictError(ctx context.Context) error {
 	conflict := httpd.Errorf(http.StatusConflict, "the upload has %d bytes: continue from there", offset)
 	conflict.Header = http.Header{"Upload-Offset": {strconv.FormatInt(offset, 10)}}
 	return conflict
-}
-
-// mergeShortPieces puts earlier pieces in front of the new one, within the capacity of its buffer.
-// It returns the merged piece, and updates next to describe it. An error only ends the merging.
-//
-// It continues while the previous piece is less than twice as long as the new one. So few short
-// pieces remain, and no byte is written more than about 20 times, however short the requests are.
-// The last piece takes everything that fits, so a small object is stored in one piece, as after a
-// PUT.
-func (u *Upload) mergeShortPieces(ctx context.Context, piece []byte, next *es.Piece) []byte {
-	isLast := next.Offset+int64(len(piece)) == u.Size()
-
-	previous := u.last
-	for previous.Piece != nil {
-		previousSize := int(previous.Blob.Size)
-		if previousSize+len(piece) > cap(piece) {
-			break
-		}
-		if previousSize >= 2*len(piece) && !isLast {
-			break
-		}
-
-		// merged and piece share one buffer. Shift the new bytes to make space in front of them.
-		merged := piece[:previousSize+len(piece)]
-		copy(merged[previousSize:], piece)
-		if err := u.readPiece(ctx, previous.Blob, merged[:previousSize]); err != nil {
-			copy(piece, merged[previousSize:]) // undo the shift: the pieces stay separate
-			break
-		}
-
-		piece = merged
-		next.Offset = previous.Offset
-		next.Before = previous.Before
-		next.Count = previous.Count
-
-		records, err := u.esClient.Uploads().Records(ctx, u.id(), previous.Before)
-		if err != nil || len(records) == 0 {
-			break
-		}
-		previous = records[0]
-	}
-	return piece
-}
-
-// readPiece reads a whole stored piece into buffer.
-func (u *Upload) readPiece(ctx context.Context, blob es.Blob, buffer []byte) error {
-	content, err := u.blobs.Open(ctx, rs.NewBlob(blob.Size, blob.Hash), 0, blob.Size)
-	if err != nil {
-		return err
-	}
-	defer content.Close() // never fails
-
-	_, err = io.ReadFull(content, buffer)
-	return err
 }

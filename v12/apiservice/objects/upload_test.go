@@ -21,9 +21,9 @@ func hopeless(t *testing.T, size int64) *Upload {
 	return &Upload{Service: serviceWithoutServers(t), first: first, last: first, sum: sha256.New()}
 }
 
-// TestAppendStreams checks that append stores a piece before it reads the next one, and stops if that fails.
+// TestAppendStreams checks that append reads only a few pieces ahead, and stops if one is not stored.
 func TestAppendStreams(t *testing.T) {
-	body := bytes.NewReader(make([]byte, 2*MaxPiece))
+	body := bytes.NewReader(make([]byte, (maxStoring+3)*MaxPiece))
 	u := hopeless(t, body.Size())
 	err := u.append(t.Context(), body, body.Size())
 	require.Positive(t, body.Len(), "append reads the whole body, although its first piece is not stored")

@@ -21,6 +21,12 @@ func WithOrphan(err error, blob es.Blob) error {
 	return &orphanError{cause: err, blob: blob}
 }
 
+// HasOrphan reports whether WithOrphan has marked err, and NoteOrphan has not given up its blob.
+func HasOrphan(err error) bool {
+	_, ok := errors.AsType[*orphanError](err)
+	return ok
+}
+
 type orphanError struct {
 	cause error
 	blob  es.Blob
