@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -23,6 +22,7 @@ import (
 	"gostore/tools/stack"
 	"gostore/tools/stack/broker"
 	"gostore/tools/stack/elastic"
+	"gostore/tools/wires"
 )
 
 // timeout is how long the store may take to start.
@@ -56,11 +56,11 @@ func TestPartitions(t *testing.T) {
 // dataServiceIsCut unplugs a data service. Both API services must continue, and use the data service again when it
 // is back.
 func (s *machines) dataServiceIsCut(t *testing.T) {
-	require.NoError(t, s.wires.cut("data-3"))
+	require.NoError(t, s.network.cut("data-3"))
 	for range 5 {
 		s.requireService(t, s.apis...)
 	}
-	require.NoError(t, s.wires.heal("data-3"))
+	require.NoError(t, s.network.heal("data-3"))
 	before := s.shards(t, "data-3")
 	suite.Eventually(t, recovery, func() error {
 		s.requireService(t, s.apis...)
@@ -74,11 +74,11 @@ func (s *machines) dataServiceIsCut(t *testing.T) {
 // linkIsCut cuts the link from api-1 to data-3, whose heartbeats still arrive, and which everybody else still
 // reaches. Both API services must continue, and api-1 must use the data service again afterwards.
 func (s *machines) linkIsCut(t *testing.T) {
-	require.NoError(t, s.wires.cutLink("api-1", "data-3"))
+	require.NoError(t, s.network.cutLink("api-1", "data-3"))
 	for range 5 {
 		s.requireService(t, s.apis...)
 	}
-	require.NoError(t, s.wires.healLink("api-1", "data-3"))
+	require.NoError(t, s.network.healLink("api-1", "data-3"))
 	suite.Eventually(t, recovery, func() error {
 		before := s.shards(t, "data-3")
 		s.requireService(t, s.apis[0])
@@ -91,7 +91,7 @@ func (s *machines) linkIsCut(t *testing.T) {
 
 // apiServiceIsCut unplugs an API service. It must notice that, and the other one must continue.
 func (s *machines) apiServiceIsCut(t *testing.T) {
-	require.NoError(t, s.wires.cut("api-1"))
+	require.NoError(t, s.network.cut("api-1"))
 	for range 5 {
 		s.requireService(t, s.apis[1])
 	}
@@ -103,7 +103,7 @@ func (s *machines) apiServiceIsCut(t *testing.T) {
 		}
 		return err
 	})
-	require.NoError(t, s.wires.heal("api-1"))
+	require.NoError(t, s.network.heal("api-1"))
 	suite.Eventually(t, recovery, func() error { return s.healthy(t, s.apis[0]) })
 	s.requireService(t, s.apis...)
 }
@@ -113,8 +113,8 @@ func (s *machines) apiServiceIsCut(t *testing.T) {
 func (s *machines) brokerIsCut(t *testing.T) {
 	name, err := s.put(t, s.apis[0], 50<<10)
 	require.NoError(t, err)
-	require.NoError(t, s.wires.cut("broker"))
-	t.Cleanup(func() { _ = s.wires.heal("broker") }) // in case the test fails
+	require.NoError(t, s.network.cut("broker"))
+	t.Cleanup(func() { _ = s.network.heal("broker") }) // in case the test fails
 	for _, api := range s.apis {
 		suite.Eventually(t, recovery, func() error {
 			require.NoError(t, s.get(t, api, name))
@@ -130,7 +130,7 @@ func (s *machines) brokerIsCut(t *testing.T) {
 		_, err := s.put(t, api, 2<<20)
 		requireRefused(t, err)
 	}
-	require.NoError(t, s.wires.heal("broker"))
+	require.NoError(t, s.network.heal("broker"))
 	for _, api := range s.apis {
 		suite.Eventually(t, recovery, func() error { return s.healthy(t, api) })
 	}
@@ -145,10 +145,10 @@ func requireRefused(t *testing.T, err error) {
 
 // machines is a store with one machine for each service.
 type machines struct {
-	wires  *wires
-	dir    string
-	apis   []string // URLs of the API services
-	client *http.Client
+	network network
+	dir     string
+	apis    []string // URLs of the API services
+	client  *http.Client
 
 	mu           sync.Mutex
 	acknowledged map[string][]byte
@@ -156,10 +156,11 @@ type machines struct {
 
 func newMachines(t *testing.T) *machines {
 	apis, data := []string{"api-1", "api-2"}, []string{"data-1", "data-2", "data-3", "data-4", "data-5", "data-6"}
-	w := newWires(t, append(append([]string{"broker", "elasticsearch"}, apis...), data...)...)
-	s := &machines{wires: w, dir: t.TempDir(), acknowledged: map[string][]byte{},
+	w := newNetwork(t, append(append([]string{"broker", "elasticsearch"}, apis...), data...)...)
+	s := &machines{network: w, dir: t.TempDir(), acknowledged: map[string][]byte{},
 		client: &http.Client{Timeout: 3 * recovery,
-			Transport: &http.Transport{DialContext: w.dial, DisableKeepAlives: true, ExpectContinueTimeout: recovery}}}
+			Transport: &http.Transport{DialContext: w.Dialer(wires.Switch), DisableKeepAlives: true,
+				ExpectContinueTimeout: recovery}}}
 	module, err := filepath.Abs("../../" + newest(t))
 	require.NoError(t, err)
 	require.NoError(t, cluster.Build(t.Context(), module, filepath.Join(s.dir, "bin")))
@@ -169,11 +170,11 @@ func newMachines(t *testing.T) *machines {
 	t.Cleanup(func() { require.NoError(t, group.Stop()) })
 	for _, name := range data {
 		s.start(t, group, name, "dataservice", append(servers, "LISTEN_ADDRESS=:12345",
-			"ADVERTISE_ADDRESS="+w.address(name)+":12345", "STORE_ROOT="+filepath.Join(s.dir, name)))
+			"ADVERTISE_ADDRESS="+w.Address(name)+":12345", "STORE_ROOT="+filepath.Join(s.dir, name)))
 	}
 	for _, name := range apis {
 		s.start(t, group, name, "apiservice", append(servers, "LISTEN_ADDRESS=:12351"))
-		s.apis = append(s.apis, "http://"+w.address(name)+":12351")
+		s.apis = append(s.apis, "http://"+w.Address(name)+":12351")
 	}
 	for _, api := range s.apis {
 		suite.Eventually(t, timeout, func() error { return s.healthy(t, api) })
@@ -184,14 +185,14 @@ func newMachines(t *testing.T) *machines {
 // servers starts the broker and Elasticsearch on their machines, and returns the settings for them.
 func (s *machines) servers(t *testing.T) []string {
 	var b *broker.Broker
-	require.NoError(t, s.wires.on("broker", func() (err error) {
-		b, err = broker.Listen(s.wires.address("broker") + ":5672")
+	require.NoError(t, s.network.On("broker", func() (err error) {
+		b, err = broker.Listen(s.network.Address("broker") + ":5672")
 		return err
 	}))
 	t.Cleanup(func() { require.NoError(t, b.Close()) })
 	var e *elastic.Server
-	require.NoError(t, s.wires.on("elasticsearch", func() (err error) {
-		e, err = elastic.Listen(s.wires.address("elasticsearch")+":9200", filepath.Join(s.dir, "elasticsearch"))
+	require.NoError(t, s.network.On("elasticsearch", func() (err error) {
+		e, err = elastic.Listen(s.network.Address("elasticsearch")+":9200", filepath.Join(s.dir, "elasticsearch"))
 		return err
 	}))
 	t.Cleanup(func() { require.NoError(t, e.Close()) })
@@ -200,12 +201,9 @@ func (s *machines) servers(t *testing.T) []string {
 
 // start starts a program on a machine.
 func (s *machines) start(t *testing.T, group *cluster.Group, name, program string, env []string) {
-	ip, err := exec.LookPath("ip")
-	require.NoError(t, err)
-	p := group.Add(cluster.Program{Name: name, Path: ip,
-		Args: []string{"netns", "exec", s.wires.prefix + name, filepath.Join(s.dir, "bin", program)},
-		Env:  env, LogFile: filepath.Join(s.dir, name+".log")})
-	require.NoError(t, p.Start())
+	p := group.Add(cluster.Program{Name: name, Path: filepath.Join(s.dir, "bin", program),
+		Env: env, LogFile: filepath.Join(s.dir, name+".log")})
+	require.NoError(t, s.network.On(name, p.Start))
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("%s: %s", name, p.LogTail())
