@@ -72,6 +72,8 @@ type Config struct {
 	// Simulation runs the programs, in place of processes. Programs must then be empty, and all
 	// addresses belong to its network.
 	Simulation *Simulation
+	// Machines is the network that all addresses belong to; nil for that of this machine.
+	Machines Machines
 
 	// DebugInfo makes Start build programs in which a debugger can set breakpoints.
 	DebugInfo bool
@@ -137,6 +139,9 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 	if cfg.Simulation != nil {
 		c.runner = cfg.Simulation
 		c.network = cfg.Simulation.Outside.Network()
+	}
+	if cfg.Machines != nil {
+		c.network = cfg.Machines.Network()
 	}
 
 	if err := c.checkFree(addresses); err != nil {
@@ -340,7 +345,7 @@ func (c *Cluster) process(name, program, address string) *Process {
 		}
 	}
 
-	return &Process{
+	p := &Process{
 		Name:    name,
 		Address: address,
 		Env:     append(env, c.cfg.Env...),
@@ -351,6 +356,10 @@ func (c *Cluster) process(name, program, address string) *Process {
 		network: c.network,
 		secure:  c.secure,
 	}
+	if c.cfg.Machines != nil {
+		p.placeOn(c.cfg.Machines)
+	}
+	return p
 }
 
 func (c *Cluster) startAll(ctx context.Context) error {

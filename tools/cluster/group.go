@@ -1,6 +1,9 @@
 package cluster
 
-import "errors"
+import (
+	"crypto/tls"
+	"errors"
+)
 
 // Group runs programs that are not part of a chapter, such as another store to compare with. They
 // end with this process, even if it is killed.
@@ -16,6 +19,9 @@ type Program struct {
 	Args, Env     []string
 	Health        string // path that returns 200 when the program is ready
 	LogFile       string
+
+	Machines Machines    // the network that Address belongs to; nil for that of this machine
+	TLS      *tls.Config // for the health check; nil for plain HTTP
 }
 
 // NewGroup returns an empty group. The caller must Stop it.
@@ -38,6 +44,10 @@ func (g *Group) Add(program Program) *Process {
 		health:  program.Health,
 		logFile: program.LogFile,
 		runner:  g.leash,
+		secure:  program.TLS,
+	}
+	if program.Machines != nil {
+		p.placeOn(program.Machines)
 	}
 
 	g.processes = append(g.processes, p)
