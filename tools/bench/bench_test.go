@@ -288,6 +288,12 @@ func TestInvalidOptions(t *testing.T) {
 		{"-jobs", "all", "-content", "text", "minio"},
 		{"-ranges", "-jobs", "all", "s3:v12"},
 		{"-ranges", "-maintenance", "s3:v12"},
+		{"-link", "1", "minio"},
+		{"-link", "0gbit", "minio"},
+		{"-link", "1gbit", "v12"},
+		{"-link", "1gbit", "seaweedfs"},
+		{"-link", "1gbit", "-ranges", "s3:v12"},
+		{"-link", "1gbit", "-profile", "dir", "s3:v12"},
 	} {
 		o, err := parse(args)
 		require.Error(t, err, "%v gives %v", args, o)

@@ -73,8 +73,11 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 			return nil, err
 		}
 	}
+	if o.links != nil {
+		o.links.place(&cfg)
+	}
 	if !cluster.Single(chapter) {
-		if cfg.Servers, err = acquire(ctx, dir, cluster.BrokerOnly(chapter)); err != nil {
+		if cfg.Servers, err = serversFor(ctx, cfg, o); err != nil {
 			return nil, err
 		}
 		release = append(release, func() error { return closeServers(cfg.Servers) })
@@ -116,7 +119,7 @@ func (t *target) useS3(ctx context.Context, c *cluster.Cluster, o options) error
 	}
 	keys := credentials.NewStaticV4(account.Key, account.Secret, "")
 
-	writer, err := newS3Client(ctx, &url.URL{Scheme: "http", Host: c.API[0].S3}, keys, o.unsigned)
+	writer, err := newS3Client(ctx, &url.URL{Scheme: o.scheme(), Host: c.API[0].S3}, keys, o)
 	if err != nil {
 		return err
 	}
@@ -125,7 +128,7 @@ func (t *target) useS3(ctx context.Context, c *cluster.Cluster, o options) error
 		return nil
 	}
 
-	core, err := newS3Core(&url.URL{Scheme: "http", Host: c.API[1].S3}, keys)
+	core, err := newS3Core(&url.URL{Scheme: o.scheme(), Host: c.API[1].S3}, keys, o)
 	if err != nil {
 		return err
 	}
@@ -158,7 +161,9 @@ func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop fun
 	}
 	if cfg.Servers != nil {
 		t.about = fmt.Sprintf("%d data services, %s, %s", len(c.Data), apiServices, cfg.Servers.Versions())
-		t.servers = serverProcesses(cfg.Servers.URLs())
+		if cfg.Machines == nil { // otherwise they run in this process
+			t.servers = serverProcesses(cfg.Servers.URLs())
+		}
 		t.processes = append(t.processes, t.servers...)
 		t.healthChecks = append(t.healthChecks, serverChecks(cfg.Servers.URLs())...)
 		if len(t.servers) == 0 {
@@ -209,6 +214,14 @@ func addresses(cfg *cluster.Config, ports *cluster.Ports, o options) (err error)
 func cachesVersions(chapter string) bool {
 	_, err := os.Stat(filepath.Join(chapter, "es", "cache.go"))
 	return err == nil
+}
+
+// serversFor starts the servers of a chapter.
+func serversFor(ctx context.Context, cfg cluster.Config, o options) (stack.Servers, error) {
+	if o.links != nil {
+		return o.links.startServers(ctx, cfg.Dir)
+	}
+	return acquire(ctx, cfg.Dir, cluster.BrokerOnly(cfg.Chapter))
 }
 
 // acquire returns a pair of servers for one target only: embedded ones, unless STACK in the

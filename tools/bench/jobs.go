@@ -32,9 +32,7 @@ func (r *report) measureJobs(ctx context.Context, o options, dir string, w io.Wr
 
 		r.Programs = programs
 		r.Jobs = runner.results
-		for _, t := range targets {
-			r.Targets = append(r.Targets, &measured{Name: t.name, About: t.about})
-		}
+		r.describe(w, targets)
 		r.writeJobs(w, targets)
 		return nil
 	})
@@ -53,7 +51,7 @@ type jobRunner struct {
 func (j *jobRunner) run(ctx context.Context) error {
 	for _, t := range j.targets {
 		c, speaksS3 := t.client.(*s3Client)
-		if !speaksS3 || c.core.EndpointURL().Scheme != "http" {
+		if !speaksS3 || c.core.EndpointURL().Scheme != j.o.scheme() {
 			return fmt.Errorf("%s: -jobs needs S3 over plain HTTP, as in s3:v12", t.name)
 		}
 	}
@@ -77,7 +75,7 @@ func (j *jobRunner) runWorkload(ctx context.Context, w workload, round int) erro
 		return err
 	}
 
-	t := turn{workload: w, round: round, files: files, dir: filepath.Join(j.dir, "turn")}
+	t := turn{workload: w, round: round, files: files, dir: filepath.Join(j.dir, "turn"), links: j.o.links}
 	if w.program == restic {
 		if err := initRepositories(ctx, filepath.Join(j.dir, "repository"), j.targets, t.folder()); err != nil {
 			return err
@@ -114,24 +112,20 @@ func (j *jobRunner) onEachTarget(ctx context.Context, do func(*s3Client, context
 	return nil
 }
 
-// takeTurns runs a job on each target. In each round, another target goes first.
+// takeTurns runs a job on each target.
 func (j *jobRunner) takeTurns(ctx context.Context, t turn) error {
 	counts := t.round > 0 && slices.Contains(j.o.jobs, t.job())
 	if counts {
 		t.profiles = j.o.profile
 	}
 
-	timings := make([]timing, len(j.targets))
-	for i := range j.targets {
-		at := (t.round + i) % len(j.targets)
-		t.target = j.targets[at]
-		j.progress.say(j.o.title(t.round), t.job(), t.target.name)
-
-		took, err := t.run(ctx)
-		if err != nil {
-			return fmt.Errorf("%s on %s, %s: %w", t.job(), t.target.name, j.o.title(t.round), err)
-		}
-		timings[at] = took
+	timings, err := inTurns(j.targets, t.round, func(store *target) (timing, error) {
+		t.target = store
+		j.progress.say(j.o.title(t.round), t.job(), store.name)
+		return t.run(ctx)
+	})
+	if err != nil {
+		return fmt.Errorf("%s, %s: %w", t.job(), j.o.title(t.round), err)
 	}
 
 	if counts {
@@ -162,6 +156,7 @@ type turn struct {
 	files     fileSet
 	dir       string // for all that the program writes
 	profiles  string // directory, or empty
+	links     *links // nil on loopback
 }
 
 func (t turn) job() string { return t.workload.job(t.direction) }
@@ -193,9 +188,11 @@ func (t turn) run(ctx context.Context) (timing, error) {
 	}
 
 	endpoint := t.client().core.EndpointURL()
-	url := "http://" + endpoint.Host
+	url := endpoint.Scheme + "://" + endpoint.Host
 	var settings []string
-	if t.workload.program == awsCLI {
+	if t.links != nil {
+		settings = []string{"AWS_CA_BUNDLE=" + t.links.files.CA, "SSL_CERT_FILE=" + t.links.files.CA}
+	} else if t.workload.program == awsCLI {
 		proxy, err := startTLSProxy(ctx, t.dir, endpoint)
 		if err != nil {
 			return timing{}, err
@@ -230,7 +227,7 @@ func (t turn) run(ctx context.Context) (timing, error) {
 // measure times a program from its start to its exit.
 func (t turn) measure(cmd *exec.Cmd) (timing, error) {
 	watch := startStopwatch(t.target)
-	output, err := cmd.CombinedOutput()
+	output, err := t.runOnClient(cmd)
 	if err != nil {
 		return timing{}, fmt.Errorf("%s: %w: %s", cmd, err, output)
 	}
@@ -238,4 +235,17 @@ func (t turn) measure(cmd *exec.Cmd) (timing, error) {
 	took := watch.stop()
 	took.ClientCPU = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 	return took, checkOutput(t.direction, string(output))
+}
+
+// runOnClient runs a program on the client's machine, and returns all its output.
+func (t turn) runOnClient(cmd *exec.Cmd) (output []byte, err error) {
+	if t.links == nil {
+		return cmd.CombinedOutput()
+	}
+
+	err = t.links.wires.On(clientMachine, func() error {
+		output, err = cmd.CombinedOutput()
+		return err
+	})
+	return output, err
 }

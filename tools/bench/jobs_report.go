@@ -19,9 +19,6 @@ type jobResult struct {
 
 // writeJobs prints a row for each job and target.
 func (r *report) writeJobs(w io.Writer, targets []*target) {
-	for _, t := range targets {
-		printTo(w, "- **%s**: %s\n", t.name, t.about)
-	}
 	for _, name := range slices.Sorted(maps.Keys(r.Programs)) {
 		printTo(w, "- %s: %s\n", name, r.Programs[name])
 	}

@@ -5,6 +5,7 @@
 //	go run ./tools/bench -minio PATH -compare v5 minio
 //	go run ./tools/bench -compare s3:v10 v10      a chapter's S3 API, and its own
 //	go run ./tools/bench -jobs all s3:v12 minio   rclone, restic and the AWS CLI, in turns
+//	go run ./tools/bench -link 1gbit s3:v12 minio   one PUT or GET over links of that speed, as root; also with -jobs
 //	go run ./tools/bench -ranges s3:v12 s3:../before/v12   random ranges in 128 MiB and in 100 GiB, in turns
 //	go run ./tools/bench -seaweedfs PATH -compare v5 seaweedfs
 //	go run ./tools/bench -compare "SCAN_INTERVAL=1s v8" v8   settings of services, as in a shell
@@ -46,6 +47,7 @@ import (
 	"time"
 
 	"gostore/common/service"
+	"gostore/tools/stack"
 )
 
 func main() {
@@ -98,6 +100,9 @@ type options struct {
 	limit    time.Duration // for one pass
 	commands bool          // also measure usage and ok-to-stop
 
+	link  bitRate // or 0 for loopback
+	links *links  // run creates them; nil on loopback
+
 	idle   bool
 	settle time.Duration // between the last PUT and the first window
 	window time.Duration
@@ -131,6 +136,11 @@ func parse(args []string) (o options, err error) {
 		})
 	flags.BoolVar(&o.ranges, "ranges", false,
 		"read random ranges of large objects instead; -volume scales the time and the stored pieces")
+	flags.Func("link", "time single requests instead, or -jobs, on three machines with links of this `rate`, like 1gbit",
+		func(s string) (err error) {
+			o.link, err = parseBitRate(s)
+			return err
+		})
 	flags.IntVar(&o.rounds, "rounds", 5, "measured rounds; a warm-up round precedes them")
 	flags.Func("volume", "approximate `size` of all objects of a cell or a job in one round (default 256MiB)",
 		func(s string) (err error) {
@@ -195,6 +205,14 @@ func (o options) check() error {
 		return errors.New("-ranges takes no -content or -maintenance")
 	case o.ranges && !allOverS3(o.targets):
 		return errors.New("-ranges takes only chapters over S3, as in s3:v12, because it writes into their index")
+	case o.link > 0 && (o.ranges || o.idle || len(o.grow)+o.list+o.withMaintenance() > 0):
+		return errors.New("-link takes no other measurement than -jobs")
+	case o.link > 0 && (o.unsigned || o.profile != ""):
+		return errors.New("-link takes no -unsigned or -profile")
+	case o.link > 0 && !allOverS3(withoutMinIO(o.targets)):
+		return errors.New("-link takes only minio, and chapters over S3, as in s3:v12")
+	case o.link > 0 && stack.Forced() != "" && stack.Forced() != stack.Embedded:
+		return errors.New("-link runs the embedded servers on its own machines: unset STACK")
 	case o.idle && len(o.jobs)+len(o.grow)+o.list+o.withMaintenance() > 0:
 		return errors.New("-idle takes no other measurement")
 	case o.idle && (o.compare || o.profile != "" || o.json != ""):
@@ -246,6 +264,10 @@ func allOverS3(targets []string) bool {
 	return true
 }
 
+func withoutMinIO(targets []string) []string {
+	return slices.DeleteFunc(slices.Clone(targets), func(name string) bool { return name == "minio" })
+}
+
 // withMaintenance returns how many of the measurements that need a maintenance program are asked for.
 func (o options) withMaintenance() (n int) {
 	for _, size := range []int{o.restore, len(o.pass), o.shards, o.dead, o.recover, len(o.scale)} {
@@ -265,11 +287,21 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	spread(dir)
+
+	if o.link > 0 {
+		if o.links, err = newLinks(o.link, dir); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, o.links.close()) }()
+	}
+
 	r := newReport(o.args)
 	r.writeHead(w)
 	switch {
 	case len(o.jobs) > 0:
 		err = r.measureJobs(ctx, o, dir, w)
+	case o.link > 0:
+		err = r.measureTransfers(ctx, o, dir, w)
 	case o.ranges:
 		err = r.measureRanges(ctx, o, dir, w)
 	case len(o.grow) > 0:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
 	"path/filepath"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -13,7 +14,8 @@ import (
 	"gostore/tools/cluster"
 )
 
-// startMinIO starts six MinIO processes with a drive each, with four data and two parity shards.
+// startMinIO starts MinIO with six drives, for four data and two parity shards. On loopback each
+// drive has its own process, and with links each machine.
 func startMinIO(ctx context.Context, dir string, o options) (*target, error) {
 	p, err := newPeer("-minio", o.minio)
 	if err != nil {
@@ -31,50 +33,95 @@ func startMinIO(ctx context.Context, dir string, o options) (*target, error) {
 }
 
 func startDrives(ctx context.Context, p *peer, dir string, o options) (*target, error) {
+	m, err := newMinIOSetup(p, dir, o)
+	if err != nil {
+		return nil, err
+	}
+
+	nodes := make([]*cluster.Process, len(m.addresses))
+	for i := range nodes {
+		nodes[i] = p.group.Add(m.node(i))
+		if err := nodes[i].Start(); err != nil {
+			return nil, err
+		}
+	}
+
+	about := fmt.Sprintf("%d processes with %d drives in all, EC:%d; %s", len(nodes), dataServices, parityShards,
+		versionOf(ctx, p.program, "--version"))
+	t := &target{name: "minio", about: about}
+	if len(nodes) == dataServices {
+		t.stoppable = nodes[dataServices-stoppedServices:]
+	}
+
+	for _, node := range nodes {
+		if err := node.AwaitHealthy(ctx); err != nil {
+			return nil, err
+		}
+		t.processes = append(t.processes, process{name: node.Name, pid: node.PID})
+	}
+
+	endpoint := &url.URL{Scheme: o.scheme(), Host: m.addresses[0]}
+	t.client, err = newS3Client(ctx, endpoint, credentials.NewStaticV4(m.user, m.password, ""), o)
+	return t, err
+}
+
+// minioSetup is what the processes of MinIO have in common.
+type minioSetup struct {
+	o              options
+	program, dir   string
+	user, password string
+	addresses      []string // of the processes
+}
+
+func newMinIOSetup(p *peer, dir string, o options) (*minioSetup, error) {
 	addresses, err := p.ports.Take(dataServices)
 	if err != nil {
 		return nil, err
 	}
-	user, password := rand.Text(), rand.Text()
-	drives := make([]*cluster.Process, len(addresses))
-	for i := range addresses {
-		drives[i] = p.group.Add(driveOf(i, addresses, p.program, dir, user, password))
-		if err := drives[i].Start(); err != nil {
-			return nil, err
-		}
+	m := &minioSetup{o: o, program: p.program, dir: dir, user: rand.Text(), password: rand.Text(), addresses: addresses}
+	if o.links == nil {
+		return m, nil
 	}
-	about := fmt.Sprintf("%d processes with a drive each, EC:%d; %s", dataServices, parityShards,
-		versionOf(ctx, p.program, "--version"))
-	t := &target{name: "minio", about: about}
-	t.stoppable = drives[dataServices-stoppedServices:]
-	for _, drive := range drives {
-		if err := drive.AwaitHealthy(ctx); err != nil {
-			return nil, err
-		}
-		t.processes = append(t.processes, process{name: drive.Name, pid: drive.PID})
+
+	m.addresses = addresses[:len(storeMachines())]
+	o.links.distribute(m.addresses)
+
+	certs := filepath.Join(dir, ".minio", "certs") // in MinIO's HOME
+	if err := os.MkdirAll(certs, 0o700); err != nil {
+		return nil, err
 	}
-	endpoint := &url.URL{Scheme: "http", Host: addresses[0]}
-	t.client, err = newS3Client(ctx, endpoint, credentials.NewStaticV4(user, password, ""), o.unsigned)
-	return t, err
+	certErr := os.Link(o.links.files.Cert, filepath.Join(certs, "public.crt"))
+	keyErr := os.Link(o.links.files.Key, filepath.Join(certs, "private.key"))
+	return m, errors.Join(certErr, keyErr)
 }
 
-func driveOf(i int, addresses []string, program, dir, user, password string) cluster.Program {
-	args := []string{"server", "--address", addresses[i]}
-	for j, address := range addresses {
-		args = append(args, fmt.Sprintf("http://%s%s/%d", address, dir, j+1))
+// node returns process number i.
+func (m *minioSetup) node(i int) cluster.Program {
+	args := []string{"server", "--address", m.addresses[i]}
+	for drive := range dataServices {
+		owner := m.addresses[drive%len(m.addresses)]
+		args = append(args, fmt.Sprintf("%s://%s%s/%d", m.o.scheme(), owner, m.dir, drive+1))
 	}
+
 	name := fmt.Sprintf("minio-%d", i+1)
-	return cluster.Program{
-		Name: name, Address: addresses[i], Path: program, Args: args,
+	program := cluster.Program{
+		Name: name, Address: m.addresses[i], Path: m.program, Args: args,
 		Env: []string{
-			"HOME=" + dir,
-			"MINIO_ROOT_USER=" + user, "MINIO_ROOT_PASSWORD=" + password,
+			"HOME=" + m.dir,
+			"MINIO_ROOT_USER=" + m.user, "MINIO_ROOT_PASSWORD=" + m.password,
 			fmt.Sprintf("MINIO_STORAGE_CLASS_STANDARD=EC:%d", parityShards),
 			"MINIO_BROWSER=off", "MINIO_UPDATE=off",
 			"MINIO_ROOTDRIVE_THRESHOLD_SIZE=1B", // otherwise MinIO refuses drives on the disk of the root directory
-			"_MINIO_SERVER_LOCAL=" + addresses[i],
+			"_MINIO_SERVER_LOCAL=" + m.addresses[i],
 		},
 		Health:  "/minio/health/cluster",
-		LogFile: filepath.Join(dir, name+".log"),
+		LogFile: filepath.Join(m.dir, name+".log"),
 	}
+
+	if links := m.o.links; links != nil {
+		program.Machines = links
+		program.TLS = links.secure
+		program.Env = append(program.Env, "SSL_CERT_FILE="+links.files.CA)
+	}
+	return program
 }

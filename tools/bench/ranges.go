@@ -39,9 +39,7 @@ func (r *report) measureRanges(ctx context.Context, o options, dir string, w io.
 		}
 
 		r.Ranges = results
-		for _, t := range targets {
-			r.Targets = append(r.Targets, &measured{Name: t.name, About: t.about})
-		}
+		r.describe(w, targets)
 		r.writeRanges(w, targets, large.realPieces)
 		return nil
 	})
@@ -86,27 +84,28 @@ func (r *rangeRunner) run(ctx context.Context) ([]*rangeResult, error) {
 	return results, nil
 }
 
-// takeTurns adds a round to result. In each round, another target goes first.
+// takeTurns adds a round to result.
 func (r *rangeRunner) takeTurns(ctx context.Context, result *rangeResult, round int) error {
 	t := r.newTurn(result, round)
 
-	timings := make([]timing, len(r.targets))
-	for i := range r.targets {
-		at := (round + i) % len(r.targets)
-		t.target = r.targets[at]
-		r.progress.say(r.o.title(round), result.name(), t.target.name)
+	timings, err := inTurns(r.targets, round, func(store *target) (timing, error) {
+		t.target = store
+		r.progress.say(r.o.title(round), result.name(), store.name)
 
-		profiling := startProfiles(ctx, t.target, r.o.profile, result.name(), round)
+		profiling := startProfiles(ctx, store, r.o.profile, result.name(), round)
 		took, ranges, err := t.run(ctx)
 		profileErr := profiling.finish() // also after an error, to end its goroutines
 		if err := errors.Join(err, profileErr); err != nil {
-			return fmt.Errorf("%s on %s, %s: %w", result.name(), t.target.name, r.o.title(round), err)
+			return timing{}, err
 		}
 
-		timings[at] = took.dividedBy(ranges)
 		if round == 0 {
 			result.WarmUp += ranges
 		}
+		return took.dividedBy(ranges), nil
+	})
+	if err != nil {
+		return fmt.Errorf("%s, %s: %w", result.name(), r.o.title(round), err)
 	}
 
 	if round > 0 {

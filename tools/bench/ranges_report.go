@@ -16,10 +16,6 @@ func (r *rangeResult) name() string { return sizeText(r.Length) + "-of-" + sizeT
 
 // writeRanges prints a row for each object, length and target.
 func (r *report) writeRanges(w io.Writer, targets []*target, realPieces int) {
-	for _, t := range targets {
-		printTo(w, "- **%s**: %s\n", t.name, t.about)
-	}
-
 	warmUp := 0
 	for _, result := range r.Ranges {
 		warmUp += result.WarmUp

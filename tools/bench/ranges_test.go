@@ -53,7 +53,7 @@ func shiftedTarget(t *testing.T, shift int64) *target {
 	t.Cleanup(server.Close)
 
 	endpoint := &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}
-	core, err := newS3Core(endpoint, credentials.NewStaticV4("key", "secret", ""))
+	core, err := newS3Core(endpoint, credentials.NewStaticV4("key", "secret", ""), options{})
 	require.NoError(t, err)
 	return &target{name: "fake", client: &s3Client{core: core, bucket: "bucket"}}
 }

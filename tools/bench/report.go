@@ -28,6 +28,8 @@ type report struct {
 	Programs map[string]string `json:"programs,omitempty"` // versions of those that ran the jobs
 	Jobs     []*jobResult      `json:"jobs,omitempty"`
 	Ranges   []*rangeResult    `json:"ranges,omitempty"`
+
+	Transfers []*transferResult `json:"transfers,omitempty"`
 }
 
 // measured has the results of one target.
@@ -76,6 +78,14 @@ func (r *report) save(file string) error {
 // writeHead prints the command and the machine that the figures are from.
 func (r *report) writeHead(w io.Writer) {
 	printTo(w, "```sh\n%s\n```\n\n%s, %s\n\n", r.Command, r.Machine, r.Time.Format("2006-01-02 15:04 MST"))
+}
+
+// describe adds targets that took turns to the report, and prints a line for each.
+func (r *report) describe(w io.Writer, targets []*target) {
+	for _, t := range targets {
+		r.Targets = append(r.Targets, &measured{Name: t.name, About: t.about})
+		printTo(w, "- **%s**: %s\n", t.name, t.about)
+	}
 }
 
 func (m *measured) write(w io.Writer) {

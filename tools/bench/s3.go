@@ -25,26 +25,39 @@ type s3Client struct {
 	unsigned bool
 }
 
-func newS3Client(ctx context.Context, endpoint *url.URL, keys *credentials.Credentials,
-	unsigned bool) (*s3Client, error) {
-	core, err := newS3Core(endpoint, keys)
+func newS3Client(ctx context.Context, endpoint *url.URL, keys *credentials.Credentials, o options) (*s3Client, error) {
+	core, err := newS3Core(endpoint, keys, o)
 	if err != nil {
 		return nil, err
 	}
-	c := &s3Client{core, "bench-" + strings.ToLower(rand.Text()), unsigned}
+	c := &s3Client{core, "bench-" + strings.ToLower(rand.Text()), o.unsigned}
 	if err := core.MakeBucket(ctx, c.bucket, minio.MakeBucketOptions{}); err != nil {
 		return nil, fmt.Errorf("make a bucket on %s: %w", endpoint, err)
 	}
 	return c, nil
 }
 
-func newS3Core(endpoint *url.URL, keys *credentials.Credentials) (*minio.Core, error) {
+// scheme returns that of the S3 API of the stores that the run starts.
+func (o options) scheme() string {
+	if o.links != nil {
+		return "https"
+	}
+	return "http"
+}
+
+func newS3Core(endpoint *url.URL, keys *credentials.Credentials, o options) (*minio.Core, error) {
+	transport := newTransport()
+	if o.links != nil {
+		transport.DialContext = o.links.Network().Dial
+		transport.TLSClientConfig = o.links.secure
+	}
+
 	return minio.NewCore(endpoint.Host, &minio.Options{
 		Creds:        keys,
 		Secure:       endpoint.Scheme == "https",
 		Region:       "us-east-1", // otherwise it queries the bucket's location
 		BucketLookup: minio.BucketLookupPath,
-		Transport:    newTransport(),
+		Transport:    transport,
 		MaxRetries:   1, // a failure is counted, not hidden
 	})
 }

@@ -91,7 +91,7 @@ func (s *seaweedFS) start(ctx context.Context, o options) (*target, error) {
 		t.processes = append(t.processes, process{name: p.Name, pid: p.PID})
 	}
 	keys := credentials.NewStaticV4(s.user, s.password, "")
-	t.client, err = newS3Client(ctx, &url.URL{Scheme: "http", Host: gateway}, keys, o.unsigned)
+	t.client, err = newS3Client(ctx, &url.URL{Scheme: "http", Host: gateway}, keys, o)
 	return t, err
 }
 

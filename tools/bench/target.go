@@ -73,7 +73,7 @@ func openEndpoint(ctx context.Context, name string, o options) (*target, error) 
 	if err != nil {
 		return nil, err
 	}
-	client, err := newS3Client(ctx, endpoint, credentials.NewEnvAWS(), o.unsigned)
+	client, err := newS3Client(ctx, endpoint, credentials.NewEnvAWS(), o)
 	if err != nil {
 		return nil, err
 	}

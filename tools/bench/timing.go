@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"time"
 )
@@ -41,6 +42,21 @@ func (s stopwatch) stop() timing {
 		CPU:        cpuWithoutCompiler(s.target.processes) - s.storeBefore,
 		ServersCPU: cpuWithoutCompiler(s.target.servers) - s.serversBefore,
 	}
+}
+
+// inTurns returns the timing of each target in one round. In each round, another target goes first.
+func inTurns(targets []*target, round int, measure func(*target) (timing, error)) ([]timing, error) {
+	timings := make([]timing, len(targets))
+	for i := range targets {
+		at := (round + i) % len(targets)
+
+		took, err := measure(targets[at])
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", targets[at].name, err)
+		}
+		timings[at] = took
+	}
+	return timings, nil
 }
 
 // roundTimings has the measured rounds. Each round has a timing for each target.
