@@ -173,7 +173,7 @@ func newMachines(t *testing.T) *machines {
 			"ADVERTISE_ADDRESS="+w.Address(name)+":12345", "STORE_ROOT="+filepath.Join(s.dir, name)))
 	}
 	for _, name := range apis {
-		s.start(t, group, name, "apiservice", append(servers, "LISTEN_ADDRESS=:12351"))
+		s.start(t, group, name, "apiservice", append(servers, "LISTEN_ADDRESS=:12351", "NATIVE_API=open"))
 		s.apis = append(s.apis, "http://"+w.Address(name)+":12351")
 	}
 	for _, api := range s.apis {
@@ -196,7 +196,7 @@ func (s *machines) servers(t *testing.T) []string {
 		return err
 	}))
 	t.Cleanup(func() { require.NoError(t, e.Close()) })
-	return []string{"RABBITMQ_SERVER=" + b.URL(), "ES_SERVER=" + e.URL()}
+	return []string{"RABBITMQ_SERVER=" + b.URL(), "ES_SERVER=" + e.URL(), "ACCOUNTS_KEY=" + cluster.AccountsKey}
 }
 
 // start starts a program on a machine.
