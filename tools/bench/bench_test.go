@@ -294,6 +294,8 @@ func TestInvalidOptions(t *testing.T) {
 		{"-link", "1gbit", "seaweedfs"},
 		{"-link", "1gbit", "-ranges", "s3:v12"},
 		{"-link", "1gbit", "-profile", "dir", "s3:v12"},
+		{"-nights", "dir", "v12"},
+		{"-nights", "dir", "-link", "1gbit", "s3:v12"},
 	} {
 		o, err := parse(args)
 		require.Error(t, err, "%v gives %v", args, o)

@@ -154,6 +154,9 @@ func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop fun
 		t.processes = append(t.processes, process{name: p.Name, pid: p.PID})
 		t.healthChecks = append(t.healthChecks, programCheck(p))
 	}
+	for _, p := range c.Data {
+		t.drives = append(t.drives, p.Root)
+	}
 	apiServices := "one API service"
 	if len(c.API) > 1 {
 		apiServices = "two API services"

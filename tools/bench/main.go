@@ -6,6 +6,7 @@
 //	go run ./tools/bench -compare s3:v10 v10      a chapter's S3 API, and its own
 //	go run ./tools/bench -jobs all s3:v12 minio   rclone, restic and the AWS CLI, in turns
 //	go run ./tools/bench -link 1gbit s3:v12 minio   one PUT or GET over links of that speed, as root; also with -jobs
+//	go run ./tools/bench -nights DIR s3:v12 minio   the space for two backups of a directory
 //	go run ./tools/bench -ranges s3:v12 s3:../before/v12   random ranges in 128 MiB and in 100 GiB, in turns
 //	go run ./tools/bench -seaweedfs PATH -compare v5 seaweedfs
 //	go run ./tools/bench -compare "SCAN_INTERVAL=1s v8" v8   settings of services, as in a shell
@@ -103,6 +104,8 @@ type options struct {
 	link  bitRate // or 0 for loopback
 	links *links  // run creates them; nil on loopback
 
+	nights string // directory to copy, or empty
+
 	idle   bool
 	settle time.Duration // between the last PUT and the first window
 	window time.Duration
@@ -141,6 +144,7 @@ func parse(args []string) (o options, err error) {
 			o.link, err = parseBitRate(s)
 			return err
 		})
+	flags.StringVar(&o.nights, "nights", "", "copy this `directory` twice instead, and report the space on the drives")
 	flags.IntVar(&o.rounds, "rounds", 5, "measured rounds; a warm-up round precedes them")
 	flags.Func("volume", "approximate `size` of all objects of a cell or a job in one round (default 256MiB)",
 		func(s string) (err error) {
@@ -213,6 +217,12 @@ func (o options) check() error {
 		return errors.New("-link takes only minio, and chapters over S3, as in s3:v12")
 	case o.link > 0 && stack.Forced() != "" && stack.Forced() != stack.Embedded:
 		return errors.New("-link runs the embedded servers on its own machines: unset STACK")
+	case o.nights != "" && (o.ranges || o.idle || o.link > 0 || len(o.jobs)+len(o.grow)+o.list+o.withMaintenance() > 0):
+		return errors.New("-nights takes no other measurement")
+	case o.nights != "" && (o.text || o.unsigned || o.profile != ""):
+		return errors.New("-nights takes no -content, -unsigned or -profile")
+	case o.nights != "" && !allOverS3(withoutMinIO(o.targets)):
+		return errors.New("-nights takes only minio, and chapters over S3, as in s3:v12")
 	case o.idle && len(o.jobs)+len(o.grow)+o.list+o.withMaintenance() > 0:
 		return errors.New("-idle takes no other measurement")
 	case o.idle && (o.compare || o.profile != "" || o.json != ""):
@@ -302,6 +312,8 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 		err = r.measureJobs(ctx, o, dir, w)
 	case o.link > 0:
 		err = r.measureTransfers(ctx, o, dir, w)
+	case o.nights != "":
+		err = r.measureNights(ctx, o, dir, w)
 	case o.ranges:
 		err = r.measureRanges(ctx, o, dir, w)
 	case len(o.grow) > 0:

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
@@ -48,7 +49,7 @@ func startDrives(ctx context.Context, p *peer, dir string, o options) (*target, 
 
 	about := fmt.Sprintf("%d processes with %d drives in all, EC:%d; %s", len(nodes), dataServices, parityShards,
 		versionOf(ctx, p.program, "--version"))
-	t := &target{name: "minio", about: about}
+	t := &target{name: "minio", about: about, drives: m.drives}
 	if len(nodes) == dataServices {
 		t.stoppable = nodes[dataServices-stoppedServices:]
 	}
@@ -71,6 +72,7 @@ type minioSetup struct {
 	program, dir   string
 	user, password string
 	addresses      []string // of the processes
+	drives         []string // directories
 }
 
 func newMinIOSetup(p *peer, dir string, o options) (*minioSetup, error) {
@@ -78,7 +80,15 @@ func newMinIOSetup(p *peer, dir string, o options) (*minioSetup, error) {
 	if err != nil {
 		return nil, err
 	}
+	dir, err = filepath.Abs(dir) // it becomes the path of a URL
+	if err != nil {
+		return nil, err
+	}
+
 	m := &minioSetup{o: o, program: p.program, dir: dir, user: rand.Text(), password: rand.Text(), addresses: addresses}
+	for i := range dataServices {
+		m.drives = append(m.drives, filepath.Join(dir, strconv.Itoa(i+1)))
+	}
 	if o.links == nil {
 		return m, nil
 	}
@@ -98,9 +108,9 @@ func newMinIOSetup(p *peer, dir string, o options) (*minioSetup, error) {
 // node returns process number i.
 func (m *minioSetup) node(i int) cluster.Program {
 	args := []string{"server", "--address", m.addresses[i]}
-	for drive := range dataServices {
-		owner := m.addresses[drive%len(m.addresses)]
-		args = append(args, fmt.Sprintf("%s://%s%s/%d", m.o.scheme(), owner, m.dir, drive+1))
+	for n, drive := range m.drives {
+		owner := m.addresses[n%len(m.addresses)]
+		args = append(args, m.o.scheme()+"://"+owner+drive)
 	}
 
 	name := fmt.Sprintf("minio-%d", i+1)

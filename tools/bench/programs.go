@@ -27,7 +27,7 @@ func findPrograms(ctx context.Context, list []workload) (map[string]string, erro
 	for _, w := range list {
 		path, err := exec.LookPath(w.program)
 		if err != nil {
-			return nil, fmt.Errorf("install %s, or select other -jobs: %w", w.program, err)
+			return nil, fmt.Errorf("install %s, or measure something else: %w", w.program, err)
 		}
 		versions[w.program] = versionOf(ctx, path, versionArgs[w.program])
 	}

@@ -30,6 +30,7 @@ type report struct {
 	Ranges   []*rangeResult    `json:"ranges,omitempty"`
 
 	Transfers []*transferResult `json:"transfers,omitempty"`
+	Backups   []*backup         `json:"backups,omitempty"`
 }
 
 // measured has the results of one target.

@@ -32,6 +32,7 @@ type target struct {
 	processes []process          // visible ones, for CPU time and memory
 	servers   []process          // those of processes that are RabbitMQ and Elasticsearch
 	data      []*cluster.Process // data services
+	drives    []string           // directories of a chapter or of MinIO
 	metadata  string             // URL of the index that takes new versions
 	stoppable []*cluster.Process // stopped for degraded reads; none if the store does not support them
 	profiled  []*cluster.Process // services with /debug/pprof

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -93,78 +94,88 @@ func (o options) workloads() (list []workload) {
 	return list
 }
 
-// fileSet is a directory with files of random bytes.
+// fileSet is a directory with files.
 type fileSet struct {
 	dir       string
-	checksums map[string]uint32 // by the file's name
+	checksums map[string]uint32 // by the file's path in dir
+	size      int64             // of all files, in bytes
 }
 
-// newFiles creates dir, and fills it with new files.
+// readFileSet returns the regular files in dir and below. Like rclone, it skips links.
+func readFileSet(dir string) (fileSet, error) {
+	files := fileSet{dir: dir, checksums: map[string]uint32{}}
+
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		return files.add(name)
+	})
+	return files, err
+}
+
+func (s *fileSet) add(name string) error {
+	f, err := os.Open(filepath.Join(s.dir, name))
+	if err != nil {
+		return err
+	}
+	defer f.Close() // nothing was written
+
+	checksum := crc32.NewIEEE()
+	size, err := io.Copy(checksum, f)
+	if err != nil {
+		return err
+	}
+
+	s.checksums[name] = checksum.Sum32()
+	s.size += size
+	return nil
+}
+
+// newFiles creates dir, and fills it with new files of random bytes.
 func (w workload) newFiles(dir string) (fileSet, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fileSet{}, err
 	}
 
-	files := fileSet{dir: dir, checksums: map[string]uint32{}}
 	for i := range w.files {
 		name := fmt.Sprintf("file-%06d", i)
-		checksum, err := writeRandom(filepath.Join(dir, name), w.size)
-		if err != nil {
+		if err := writeRandom(filepath.Join(dir, name), w.size); err != nil {
 			return fileSet{}, err
 		}
-		files.checksums[name] = checksum
 	}
-	return files, nil
+	return readFileSet(dir)
 }
 
-// writeRandom returns the checksum of a new file. It syncs the file, because otherwise the kernel
-// would write it during a job.
-func writeRandom(path string, size int64) (uint32, error) {
+// writeRandom creates a file. It syncs the file, because otherwise the kernel would write it during
+// a job.
+func writeRandom(path string, size int64) error {
 	f, err := os.Create(path)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer f.Close() // Sync reports a failed write
 
-	checksum := crc32.NewIEEE()
-	if _, err := io.CopyN(io.MultiWriter(f, checksum), rand.Reader, size); err != nil {
-		return 0, err
+	if _, err := io.CopyN(f, rand.Reader, size); err != nil {
+		return err
 	}
-	return checksum.Sum32(), f.Sync()
+	return f.Sync()
 }
 
 // verify returns an error unless dir has the same files, and no others.
 func (s fileSet) verify(dir string) error {
-	entries, err := os.ReadDir(dir)
+	got, err := readFileSet(dir)
 	if err != nil {
 		return err
 	}
-	if len(entries) != len(s.checksums) {
-		return fmt.Errorf("downloaded %d files instead of %d", len(entries), len(s.checksums))
+	if len(got.checksums) != len(s.checksums) {
+		return fmt.Errorf("downloaded %d files instead of %d", len(got.checksums), len(s.checksums))
 	}
 
 	for name, want := range s.checksums {
-		got, err := checksumOfFile(filepath.Join(dir, name))
-		if err != nil {
-			return err
-		}
-		if got != want {
+		if checksum, found := got.checksums[name]; !found || checksum != want {
 			return fmt.Errorf("the download of %s differs from the original", name)
 		}
 	}
 	return nil
-}
-
-func checksumOfFile(path string) (uint32, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close() // nothing was written
-
-	checksum := crc32.NewIEEE()
-	if _, err := io.Copy(checksum, f); err != nil {
-		return 0, err
-	}
-	return checksum.Sum32(), nil
 }
