@@ -131,7 +131,10 @@ func (m *minioSetup) node(i int) cluster.Program {
 	if links := m.o.links; links != nil {
 		program.Machines = links
 		program.TLS = links.secure
-		program.Env = append(program.Env, "SSL_CERT_FILE="+links.files.CA)
+		program.Env = append(program.Env, "SSL_CERT_FILE="+links.files.CA, "NO_PROXY=*")
+
+		// This asks for a quorum without the node's own drives, and so for all other drives.
+		program.Health += "?maintenance=true"
 	}
 	return program
 }
