@@ -70,12 +70,7 @@ func (c *Coder) Encode(stripe *Stripe) error {
 		}
 	}
 
-	// The data may not fill the four data blocks. The rest must be zeros, but the memory may still
-	// have bytes of an earlier stripe.
-	paddedLen := DataShards * len(stripe.blocks[0])
-	padding := stripe.blockMemory()[stripe.entry.length:paddedLen]
-	clear(padding)
-
+	stripe.fillDataBlocks()
 	return c.EncodeParity(stripe)
 }
 

@@ -1,8 +1,8 @@
 package rs
 
 // Stripe is a reusable buffer for one stripe of a blob. It has the blob's bytes, and the six blocks
-// that store them, with their checksums. Call Reset or Expect to begin the next stripe.
-// A stripe is up to 512 KiB of the blob. Each shard stores one of its blocks.
+// that store them, with their checksums. Call Reset, Borrow or Expect to begin the next
+// stripe. A stripe is up to 512 KiB of the blob. Each shard stores one of its blocks.
 //
 // Stripe is not safe for concurrent use, except that each goroutine may fill, verify or read a
 // different block.
@@ -13,14 +13,15 @@ type Stripe struct {
 
 	memory     []byte // the blob's bytes, followed by the parity if the stripe is not compressed
 	compressed []byte // all blocks in a row if the stripe is compressed; nil until it is needed
+	borrowed   []byte // the blob's bytes if they are not in memory: see Borrow
 
-	blocks [Shards][]byte             // slices of memory, or of compressed
+	blocks [Shards][]byte             // slices of one of these three
 	sums   [Shards][ChecksumSize]byte // the checksum of each block
 	intact [Shards]bool               // ReconstructData may use the block
 }
 
-// NewStripe returns a stripe with memory for any stripe of the blob. Call Reset or Expect before
-// anything else.
+// NewStripe returns a stripe with memory for any stripe of the blob. Call Reset, Borrow or Expect
+// before anything else.
 func NewStripe(blob Blob) *Stripe {
 	stripe := &Stripe{}
 	stripe.Renew(blob)
@@ -47,6 +48,13 @@ func (s *Stripe) Reset(number int64) {
 	s.prepare(number, entry{length: s.blob.StripeLen(number), raw: true})
 }
 
+// Borrow is like Reset, but uses data as Data instead of copying it. data must have the stripe's
+// length, and must not change while the blocks are in use. Only Encode may follow.
+func (s *Stripe) Borrow(number int64, data []byte) {
+	s.Reset(number)
+	s.borrowed = data
+}
+
 // Expect prepares s to receive the stripe with this number. Its encoding comes from the table.
 // Blocks that contain only padding count as intact, because they are known to be zeros.
 func (s *Stripe) Expect(number int64, table *Table) {
@@ -61,6 +69,7 @@ func (s *Stripe) Expect(number int64, table *Table) {
 // prepare begins a stripe with the given number and encoding. No block counts as intact yet.
 func (s *Stripe) prepare(number int64, encoding entry) {
 	s.number = number
+	s.borrowed = nil
 	s.intact = [Shards]bool{}
 	s.divideIntoBlocks(encoding)
 }
@@ -78,6 +87,22 @@ func (s *Stripe) divideIntoBlocks(encoding entry) {
 	}
 }
 
+// fillDataBlocks makes the data blocks show the encoded stripe. Only a block that it does not fill is
+// copied. The rest of such a block must be zeros, but may still have bytes of an earlier stripe.
+func (s *Stripe) fillDataBlocks() {
+	rest := s.encoded()
+	for shard, block := range s.blocks[:DataShards] {
+		n := min(len(rest), len(block))
+		if n == len(block) {
+			s.blocks[shard] = rest[:n]
+		} else {
+			copy(block, rest)
+			clear(block[n:])
+		}
+		rest = rest[n:]
+	}
+}
+
 // blockMemory returns the buffer that has all blocks in a row. If the stripe is not compressed, its
 // data blocks share their memory with Data.
 func (s *Stripe) blockMemory() []byte {
@@ -90,6 +115,10 @@ func (s *Stripe) blockMemory() []byte {
 // compressedMemory returns the buffer for compressed blocks. It is allocated on first use, so an
 // upload that has not sent anything yet takes half as much memory.
 func (s *Stripe) compressedMemory() []byte {
+	if s.borrowed != nil {
+		return s.memory // Data does not need it
+	}
+
 	if s.compressed == nil {
 		s.compressed = make([]byte, len(s.memory))
 	}
@@ -98,11 +127,17 @@ func (s *Stripe) compressedMemory() []byte {
 
 // encoded returns the data blocks in a row, without their padding.
 func (s *Stripe) encoded() []byte {
-	return s.blockMemory()[:s.entry.length]
+	if s.entry.raw {
+		return s.Data()
+	}
+	return s.compressedMemory()[:s.entry.length]
 }
 
 // Data returns the blob's bytes in s. Fill them before Encode, or read them after ReconstructData.
 func (s *Stripe) Data() []byte {
+	if s.borrowed != nil {
+		return s.borrowed
+	}
 	return s.memory[:s.blob.StripeLen(s.number)]
 }
 

@@ -21,6 +21,7 @@ type Client struct {
 	damageLog  *damage.Log
 
 	stripePool sync.Pool     // unused *rs.Stripe
+	dataPool   *buffers.Pool // memory for the bytes of one stripe of a body
 	filePool   *buffers.Pool // memory for the six shard files of a small blob
 
 	largeFilePool *buffers.Pool // the same for a blob of up to MaxWhole bytes
@@ -38,6 +39,7 @@ func NewClient(dataClient *objectstream.Client, log *slog.Logger) (*Client, erro
 		dataClient:    dataClient,
 		coder:         coder,
 		damageLog:     damage.NewLog(log),
+		dataPool:      buffers.New(rs.StripeSize),
 		filePool:      buffers.New(shardFilesSize(MaxSmall)),
 		largeFilePool: buffers.New(shardFilesSize(MaxWhole)),
 	}
@@ -50,6 +52,7 @@ func (c *Client) WithReserve(reserve objectstream.Reserve) *Client {
 		dataClient:    c.dataClient.WithReserve(reserve),
 		coder:         c.coder,
 		damageLog:     c.damageLog,
+		dataPool:      c.dataPool,
 		filePool:      c.filePool,
 		largeFilePool: c.largeFilePool,
 	}

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"io"
-	"iter"
 	"sync"
 
 	"gostore/chapter12/blobs/objectstream"
 	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/rs"
 	"gostore/common/budget"
-	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/peer"
 )
@@ -28,70 +26,6 @@ func HasQuorum(stored placement.Locations, quorum int) bool {
 // nodesForQuorum returns on how many data services a quorum of shards must be: one for each shard.
 // But four are always enough, so that a PUT works while two of six are down.
 func nodesForQuorum(quorum int) int { return min(quorum, rs.DataShards) }
-
-// Stripes iterates over the encoded stripes of a blob, in order. The caller must stop at the first
-// error.
-// A stripe is up to 512 KiB of the blob, stored as six blocks: one in each shard.
-type Stripes = iter.Seq2[*rs.Stripe, error]
-
-// EncodeStripes returns the encoded stripes of the blob in body. The blob may already be stored at
-// locations. A stripe with the same bytes there is not compressed again, because blocks from
-// different compressor versions cannot be decoded together.
-func (c *Client) EncodeStripes(
-	ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations,
-) Stripes {
-	return func(yield func(*rs.Stripe, error) bool) {
-		stored := c.Open(ctx, blob, locations)
-		defer stored.Close()
-
-		for number := range blob.Stripes() {
-			stripe, err := c.encodeStripe(number, body, stored)
-			if !yield(stripe, err) {
-				return
-			}
-		}
-	}
-}
-
-// encodeStripe reads the stripe with this number from body, and encodes it. If the stored blob has
-// the same bytes, it keeps their encoding. The result uses the buffer of stored.
-func (c *Client) encodeStripe(number int64, body io.Reader, stored *Reader) (*rs.Stripe, error) {
-	// If an earlier stripe was unreadable, stored is still at that stripe. Do not try it again.
-	readable := false
-	if stored.nextStripe == number {
-		readErr := stored.loadStripe()
-		readable = readErr == nil
-	}
-
-	stripe := stored.stripe
-	var storedHash hash.Hash
-	if readable {
-		storedHash = hash.Of(stripe.Data())
-	} else {
-		stripe.Reset(number)
-	}
-
-	// This overwrites the stored bytes, but not their compressed form, which has its own buffer.
-	if _, err := io.ReadFull(body, stripe.Data()); err != nil {
-		return nil, err
-	}
-
-	freePermit := budget.TakePermit(stored.ctx)
-	defer freePermit()
-
-	if readable && hash.Of(stripe.Data()) == storedHash {
-		if err := c.coder.EncodeParity(stripe); err != nil {
-			return nil, err
-		}
-		return stripe, nil
-	}
-
-	stripe.Reset(number)
-	if err := c.coder.Encode(stripe); err != nil {
-		return nil, err
-	}
-	return stripe, nil
-}
 
 // Write sends each shard to its location in to. It skips shards whose location is "". A data
 // service that already has the shard keeps its file. If a data service refuses a shard, another one
