@@ -66,19 +66,6 @@ func (b *Blobs) Put(ctx context.Context, blobHash hash.Hash, content []byte) (le
 	return b.putWhole(ctx, blob, content, order)
 }
 
-// PutAnyway is like Put, but sends the shards even if they are likely to be refused. A data service
-// that has its shard already needs no space for it.
-func (b *Blobs) PutAnyway(ctx context.Context, blobHash hash.Hash, content []byte) error {
-	blob := rs.NewBlob(int64(len(content)), blobHash)
-	order, err := b.placementOrder(blob)
-	if err != nil {
-		return err
-	}
-
-	_, err = b.putWhole(ctx, blob, content, order)
-	return err
-}
-
 // putWhole sends each shard in one request, and streams the blob if that fails.
 func (b *Blobs) putWhole(ctx context.Context, blob rs.Blob, content []byte, order placement.Order) (
 	leasedUntil time.Time, err error) {
@@ -113,7 +100,7 @@ func (b *Blobs) stream(ctx context.Context, blob rs.Blob, content []byte, justSt
 	return b.storeBlob(ctx, blob, stripes)
 }
 
-// Locate returns the data services that already hold shards of a blob, for PutStream.
+// Locate returns the data services that may already hold shards of a blob, for PutStream.
 func (b *Blobs) Locate(ctx context.Context, blob rs.Blob) (placement.Locations, error) {
 	return b.locator.LocateForWrite(ctx, blob)
 }
@@ -129,7 +116,7 @@ func (b *Blobs) PutStream(ctx context.Context, blob rs.Blob, body *hash.Reader, 
 	return b.storeBlob(ctx, blob, checkAtEnd(stripes, lastCheck))
 }
 
-// storeBlob writes each shard of a blob to its home, which keeps its old file if that is intact.
+// storeBlob writes each shard of a blob to its home.
 //
 // It reads all stripes even if the blob is already stored, because a body returns an error if its
 // hash is wrong. Otherwise a client could send the hash of somebody else's blob and then read it.

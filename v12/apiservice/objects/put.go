@@ -104,7 +104,7 @@ func (s *Service) locateShards(ctx context.Context, blob rs.Blob) (placement.Loc
 // PutPiece stores content as a blob, for a version that the caller adds. It takes no lease.
 func (s *Service) PutPiece(ctx context.Context, content []byte) (es.Blob, error) {
 	piece := es.Blob{Hash: hash.Of(content), Size: int64(len(content))}
-	if err := s.blobs.PutAnyway(ctx, piece.Hash, content); err != nil {
+	if _, err := s.blobs.Put(ctx, piece.Hash, content); err != nil {
 		return es.Blob{}, s.leaseClient.NoteOrphan(ctx, err)
 	}
 	return piece, nil

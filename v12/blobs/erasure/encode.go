@@ -25,6 +25,7 @@ func (c *Client) EncodeStripes(
 	return func(yield func(*rs.Stripe, error) bool) {
 		stored := c.OpenRange(ctx, blob, locations, 0, blob.Size())
 		defer stored.Close()
+		stored.mayBeNew = true
 		encoder := newEncoder(stored)
 
 		buffer := c.dataPool.Get(blob.StripeLen(0))

@@ -58,6 +58,7 @@ type Reader struct {
 	sources   [rs.Shards]source
 	damaged   atomic.Bool // a shard needs repair
 	hasFailed bool        // see Failed
+	mayBeNew  bool        // a missing shard is not damage
 
 	// See Guess.
 	isGuessing  bool
@@ -470,6 +471,9 @@ func (r *Reader) handleFailure(src *source, err error) {
 	switch {
 	case r.ctx.Err() != nil:
 	// The read was canceled. The shard may be fine.
+
+	case r.mayBeNew && errors.Is(err, peer.ErrNotFound):
+		src.address = ""
 
 	case errors.Is(err, rs.ErrCorrupt):
 		// Keep the shard, because its next block may be intact.

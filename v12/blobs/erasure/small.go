@@ -23,9 +23,8 @@ import (
 const MaxSmall = 1 << 20
 
 // WriteWhole stores a blob in memory whose hash is already verified. Therefore each data service
-// publishes its shard immediately, without a separate commit. A data service that already has the
-// shard keeps its file. If a data service fails, another one from order gets its shard. WriteWhole
-// must store at least one shard more than a read needs.
+// publishes its shard immediately, without a separate commit. If a data service fails, another one
+// from order gets its shard. WriteWhole must store at least one shard more than a read needs.
 //
 // Each data service grants a lease: a promise not to remove the shard for a while. All leases last
 // at least until leasedUntil, so the caller has that long to add a version that refers to the blob.

@@ -27,9 +27,9 @@ func HasQuorum(stored placement.Locations, quorum int) bool {
 // But four are always enough, so that a PUT works while two of six are down.
 func nodesForQuorum(quorum int) int { return min(quorum, rs.DataShards) }
 
-// Write sends each shard to its location in to. It skips shards whose location is "". A data
-// service that already has the shard keeps its file. If a data service refuses a shard, another one
-// from order gets it.
+// Write sends each shard to its location in to. It skips shards whose location is "". If a data
+// service refuses a shard, another one from order gets it. One that already has the shard writes it
+// again, unless the client has a reserve, as for a repair.
 //
 // Write succeeds if at least quorum shards are durable, on enough data services.
 // stored is where the durable shards are, and written is how many of them are new, even after an

@@ -84,7 +84,7 @@ func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placeme
 	start := time.Now()
 	defer l.counts.Took.UpdateDuration(start)
 
-	atHome, _ := l.askHomes(ctx, blob) // has its own timeout; whether any home replied is irrelevant
+	atHome, _ := l.askHomes(ctx, blob) // has its own timeout; which homes replied is irrelevant
 	for shard := range atHome {
 		if atHome[shard] == except[shard] {
 			atHome[shard] = ""
@@ -97,18 +97,20 @@ func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placeme
 	return l.askEverybody(ctx, blob, atHome, except, broadcastWait)
 }
 
-// LocateForWrite returns where the shards of a blob are, before a PUT. If no home has a shard, the
-// blob is most likely new, so it asks no other data service. If it is not new, it is stored twice
+// LocateForWrite returns where a PUT should look for the encoding of a blob. If no home has a shard,
+// the blob is most likely new, so it asks no other data service. If it is not new, it is stored twice
 // until maintenance has removed the old shards.
+//
+// For a new blob it returns the homes too, so that a PUT sends the same requests as for a stored one.
 func (l *Locator) LocateForWrite(ctx context.Context, blob rs.Blob) (placement.Locations, error) {
 	start := time.Now()
 	defer l.counts.Took.UpdateDuration(start)
 
 	atHome, replied := l.askHomes(ctx, blob)
-	allAtHome := atHome.NumShards() == blob.StoredShards()
-	looksNew := atHome.NumShards() == 0 && replied
-	if allAtHome || looksNew {
-		return atHome, nil
+	enoughAtHome := atHome.NumShards() >= blob.NeededShards()
+	looksNew := atHome.NumShards() == 0 && replied.NumShards() > 0
+	if enoughAtHome || looksNew {
+		return replied, nil
 	}
 
 	// A PUT goes ahead even if some data services have not replied.
@@ -123,9 +125,9 @@ func (l *Locator) LocateExcept(ctx context.Context, blob rs.Blob, except placeme
 	return locations, err
 }
 
-// askHomes returns the shards that are at home, and whether any home has replied. It skips homes
-// that were slow recently.
-func (l *Locator) askHomes(ctx context.Context, blob rs.Blob) (atHome placement.Locations, replied bool) {
+// askHomes returns the shards that are at home, and the homes that have replied. It skips homes that
+// were slow recently.
+func (l *Locator) askHomes(ctx context.Context, blob rs.Blob) (atHome, replied placement.Locations) {
 	freePermit := budget.TakePermit(ctx)
 	defer freePermit()
 
@@ -149,7 +151,7 @@ func (l *Locator) askHomes(ctx context.Context, blob rs.Blob) (atHome placement.
 
 	for shard, reply := range answers {
 		if reply.Address != "" {
-			replied = true
+			replied[shard] = homes[shard]
 		}
 		if slices.Contains(reply.Shards, shard) {
 			atHome[shard] = homes[shard]

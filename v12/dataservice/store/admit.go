@@ -20,11 +20,8 @@ import (
 // hash has only one size. It is a 503 if the disk cannot read newFile.
 func (s *Store) admitShard(name string, newFile io.ReaderAt) error {
 	blob, _, err := verifyHeader(newFile, name) // _ is the shard's number
-	if _, isDiskError := errors.AsType[*fs.PathError](err); isDiskError {
-		return readBackError(name, err)
-	}
 	if err != nil {
-		return wrongShardError(name, err)
+		return newFileError(name, err)
 	}
 
 	// Most errors mean that the old file is missing or corrupt, and then there is no conflict.
@@ -76,6 +73,14 @@ func verifyHeader(file io.ReaderAt, name string) (blob rs.Blob, shard int, err e
 		return rs.Blob{}, 0, fmt.Errorf("%w: it belongs to another file", rs.ErrHeader)
 	}
 	return blob, shard, nil
+}
+
+// newFileError returns the error for a new file that has failed a check.
+func newFileError(name string, err error) error {
+	if _, isDiskError := errors.AsType[*fs.PathError](err); isDiskError {
+		return readBackError(name, err)
+	}
+	return wrongShardError(name, err)
 }
 
 // readBackError returns the 503 for a new file that the disk cannot read. That is not the fault of

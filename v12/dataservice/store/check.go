@@ -9,25 +9,31 @@ import (
 	"gostore/common/hash"
 )
 
+// intactShard describes a shard file that has been verified.
+type intactShard struct {
+	blob     rs.Blob
+	number   int
+	encoding hash.Hash // identifies how the blob was compressed
+}
+
 // verifyShard reads a whole shard file. It returns an error if a byte has changed, or if the file
-// is not the shard called name. Otherwise it returns the hash that identifies the shard's encoding:
-// how its blob was compressed.
-func verifyShard(file io.ReaderAt, size int64, name string) (encoding hash.Hash, err error) {
+// is not the shard called name.
+func verifyShard(file io.ReaderAt, size int64, name string) (intactShard, error) {
 	blob, shard, err := verifyHeader(file, name)
 	if err != nil {
-		return hash.Hash{}, err
+		return intactShard{}, err
 	}
 
 	table, err := readTable(file, size, blob, shard)
 	if err != nil {
-		return hash.Hash{}, err
+		return intactShard{}, err
 	}
 
 	blocks := io.NewSectionReader(file, rs.HeaderSize, size)
 	if err := verifyBlocks(blocks, blob, shard, table); err != nil {
-		return hash.Hash{}, err
+		return intactShard{}, err
 	}
-	return table.Encoding(), nil
+	return intactShard{blob: blob, number: shard, encoding: table.Encoding()}, nil
 }
 
 // readTable reads the stripe table at the end of a shard file, and checks the size of the file

@@ -57,7 +57,6 @@ func TestPutLargeProtects(t *testing.T) {
 			time.Sleep(lease)
 			requireInUse(t, s, name, s.Clock())
 		}
-		require.EqualValues(t, 1, s.counts.Written.Get())
 	})
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"io/fs"
 	"time"
 
 	"gostore/common/files"
@@ -20,100 +19,70 @@ var ErrOtherEncoding = errors.New("the store has an intact shard of another enco
 // a while. Put returns how long the caller may rely on the lease. The error is a 400 if content is
 // not the shard called name.
 //
-// If the store already has the same bytes, Put writes nothing. If it has a corrupt file, Put
-// replaces that file, and keeps it in quarantine/ for the operator.
+// Put writes the shard even if the store has it: see rewrite.go. A file with another size or table
+// is replaced only if it is corrupt, and is kept in quarantine/ for the operator.
 func (s *Store) Put(name string, content []byte) (time.Duration, error) {
 	if err := s.RefuseIfUnreadable(name); err != nil {
 		return 0, err
 	}
 
-	encoding, err := verifyShard(bytes.NewReader(content), int64(len(content)), name)
+	size := int64(len(content))
+	shard, err := verifyShard(bytes.NewReader(content), size, name)
 	if err != nil {
 		return 0, wrongShardError(name, err)
 	}
 
+	temp, err := s.Create(size, NoReserve)
+	if err != nil {
+		return 0, err
+	}
+	if _, err := temp.Append(bytes.NewReader(content)); err != nil {
+		return 0, errors.Join(err, temp.Drop())
+	}
+	return s.putVerified(temp, name, shard)
+}
+
+// putVerified is the end of Put, for a shard that is in temp.
+func (s *Store) putVerified(temp *files.Temp, name string, shard intactShard) (time.Duration, error) {
 	unlock := s.lock(name)
 	defer unlock()
 
-	// This is the lease. It comes first, so that it also protects a file that is already here.
-	s.uses.record(name)
-
-	hasOldFile := false
-	if s.mayHave(name) {
-		same, oldEncoding, err := s.compareWithStored(name, content)
-		if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
-			return 0, err
-		}
-
-		if same {
-			// On a failed disk, the old file may not be durable.
-			if err := s.dir.Failure(); err != nil {
-				return 0, err
-			}
-			return s.leaseDuration(), nil
-		}
-
-		isIntact := err == nil
-		if isIntact && oldEncoding != encoding {
-			return 0, ErrOtherEncoding
-		}
-
-		hasOldFile = !errors.Is(err, fs.ErrNotExist)
-		if hasOldFile {
-			s.logReplacement(name, err)
-		}
+	_, err := s.rewrite(temp, name, shard)
+	if errors.Is(err, errOtherFile) {
+		err = s.replaceIfCorrupt(temp, name, shard.encoding)
 	}
-
-	if err := s.writeFile(name, content, hasOldFile); err != nil {
+	if err != nil {
 		return 0, err
 	}
-
-	s.counts.Written.Inc()
-	s.addToIndex(name)
-	return s.leaseDuration(), nil
+	return s.leaseDuration(), nil // each commit counts as a use
 }
 
-// compareWithStored reports whether the file called name has this content. If not, it returns the
-// file's encoding, or an error if the file is not intact.
-func (s *Store) compareWithStored(name string, content []byte) (same bool, encoding hash.Hash, err error) {
-	oldFile, size, err := s.dir.Open(name)
-	if err != nil {
-		return false, hash.Hash{}, err
-	}
-	defer oldFile.Close() // opened for reading
-
-	if size == int64(len(content)) {
-		oldContent, err := io.ReadAll(oldFile) // after an error, verifyShard reads it again
-		if err == nil && bytes.Equal(oldContent, content) {
-			return true, hash.Hash{}, nil
-		}
-	}
-
-	encoding, err = verifyShard(oldFile, size, name)
-	return false, encoding, err
-}
-
-// writeFile durably stores content as name, and quarantines the old file if there is one. The error
-// is a 409 if the old file is intact and states another size for the blob.
-func (s *Store) writeFile(name string, content []byte, hasOldFile bool) error {
-	if hasOldFile {
-		if err := s.admitShard(name, bytes.NewReader(content)); err != nil {
-			return err
-		}
-	}
-
-	temp, err := s.Create(int64(len(content)), NoReserve)
-	if err != nil {
-		return err
-	}
-	if _, err := temp.Append(bytes.NewReader(content)); err != nil {
+// replaceIfCorrupt is like commitLocked, but returns ErrOtherEncoding if the old file is intact and
+// has another encoding.
+func (s *Store) replaceIfCorrupt(temp *files.Temp, name string, encoding hash.Hash) error {
+	old, err := s.verifyStored(name)
+	if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
 		return errors.Join(err, temp.Drop())
 	}
 
-	if hasOldFile {
-		return temp.Replace(name)
+	isIntact := err == nil
+	if isIntact && old.encoding != encoding {
+		return errors.Join(ErrOtherEncoding, temp.Drop())
 	}
-	return temp.CommitOrUndo(name)
+
+	_, err = s.commitLocked(temp, name)
+	return err
+}
+
+// verifyStored is verifyShard for the file called name.
+func (s *Store) verifyStored(name string) (intactShard, error) {
+	file, size, err := s.dir.Open(name)
+	if err != nil {
+		return intactShard{}, err
+	}
+	defer file.Close() // opened for reading
+
+	return verifyShard(file, size, name)
 }
 
 // PutIfAbsent durably stores a shard file that comes from another data service. It never replaces a
@@ -143,29 +112,27 @@ func (s *Store) PutIfAbsent(name string, body io.Reader, size int64) error {
 	}
 
 	s.uses.record(name)
-	if err := temp.CommitOrUndo(name); err != nil {
-		return err
-	}
-
-	s.counts.Written.Inc()
-	s.addToIndex(name)
-	return nil
+	return s.publish(name, temp.CommitOrUndo)
 }
 
 // receiveShard copies body to temp, and checks that it is the intact shard called name.
-func receiveShard(temp *files.Temp, body io.Reader, name string) (encoding hash.Hash, err error) {
+func receiveShard(temp *files.Temp, body io.Reader, name string) (intactShard, error) {
 	if _, err := temp.Append(body); err != nil {
-		return hash.Hash{}, err
+		return intactShard{}, err
 	}
+	return verifyTemp(temp, name)
+}
 
+// verifyTemp is verifyShard for a new file. The error is a 400, or a 503 if the disk is to blame.
+func verifyTemp(temp *files.Temp, name string) (intactShard, error) {
 	newFile, size, err := temp.Written()
 	if err != nil {
-		return hash.Hash{}, wrongShardError(name, err)
+		return intactShard{}, newFileError(name, err)
 	}
 
-	encoding, err = verifyShard(newFile, size, name)
+	shard, err := verifyShard(newFile, size, name)
 	if err != nil {
-		return hash.Hash{}, wrongShardError(name, err)
+		return intactShard{}, newFileError(name, err)
 	}
-	return encoding, nil
+	return shard, nil
 }

@@ -174,13 +174,21 @@ func (s *Store) commitLocked(temp *files.Temp, name string) (isNew bool, err err
 		s.counts.Corrupt.Inc()
 		commit = temp.Replace
 	}
-	if err := commit(name); err != nil {
+	if err := s.publish(name, commit); err != nil {
 		return false, err
+	}
+	return true, nil
+}
+
+// publish calls commit to give a new file its name, and then counts and indexes it.
+func (s *Store) publish(name string, commit func(name string) error) error {
+	if err := commit(name); err != nil {
+		return err
 	}
 
 	s.counts.Written.Inc()
 	s.addToIndex(name)
-	return true, nil
+	return nil
 }
 
 // logReplacement logs why the file called name is about to be replaced. readErr is nil if the file

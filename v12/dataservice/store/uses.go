@@ -305,7 +305,7 @@ func (s *Store) Scrub(ctx context.Context, name string, rate int64) (bytesRead i
 	defer file.Close() // opened for reading
 
 	reader := &slowReader{ReaderAt: file, ctx: ctx, rate: rate, start: time.Now()}
-	encoding, err = verifyShard(reader, size, name)
+	shard, err := verifyShard(reader, size, name)
 	if err != nil {
 		mayBeIntact := ctx.Err() != nil || httpd.IsUnavailable(err)
 		if !mayBeIntact {
@@ -313,7 +313,7 @@ func (s *Store) Scrub(ctx context.Context, name string, rate int64) (bytesRead i
 		}
 		return reader.bytesRead, hash.Hash{}, err
 	}
-	return reader.bytesRead, encoding, nil
+	return reader.bytesRead, shard.encoding, nil
 }
 
 // slowReader reads at most rate bytes per second.

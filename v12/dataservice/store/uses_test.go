@@ -412,7 +412,7 @@ func TestScrub(t *testing.T) {
 	require.EqualValues(t, len(content), read, "r.bytesRead is not the number of bytes that were read")
 	want, err := verifyShard(strings.NewReader(content), int64(len(content)), name)
 	require.NoError(t, err)
-	require.Equal(t, want, encoding)
+	require.Equal(t, want.encoding, encoding)
 	require.GreaterOrEqual(t, time.Since(start), 240*time.Millisecond, "the shard is read faster than the rate allows")
 	file := pathOf(root, name)
 	require.NoError(t, os.WriteFile(file, []byte(content[:len(content)-1]+"x"), 0o600))

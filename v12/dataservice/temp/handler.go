@@ -92,7 +92,12 @@ func (us *Uploads) commit(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	isNew, err := us.store.Commit(upload.file, upload.name)
+	commit := us.store.Commit
+	if upload.claim == store.NoReserve {
+		commit = us.store.CommitForClient
+	}
+
+	isNew, err := commit(upload.file, upload.name)
 	if err != nil {
 		return err
 	}

@@ -19,11 +19,10 @@ import (
 	"gostore/common/httpd"
 )
 
-// testShard returns the name of a shard, and content that a store accepts under that name. The
-// store checks only the header.
+// testShard returns the name and the content of an intact shard.
 func testShard() (name, content string) {
-	blob := rs.NewBlob(5, hash.Of([]byte("hello")))
-	return rs.Name(blob.Hash(), 0), string(blob.Header(0)) + "he"
+	blob := rs.NewBlob(0, hash.Of(nil))
+	return rs.Name(blob.Hash(), 0), string(blob.Header(0)) + string(rs.NewTable(blob).Trailer(0))
 }
 
 // testUpload is an upload of testShard to a store of its own.
@@ -120,6 +119,7 @@ func TestCommitEndsUpload(t *testing.T) {
 		want int
 	}{
 		{what: "the commit of a complete upload", body: content, size: size, want: http.StatusOK},
+		{what: "the commit of a truncated shard", body: content[:size-1], size: size, want: http.StatusBadRequest},
 		{what: "the commit of an empty upload", body: "", size: 0, want: http.StatusBadRequest},
 		{what: "the commit of fewer bytes than announced", body: content, size: size + 1, want: http.StatusOK},
 	}
