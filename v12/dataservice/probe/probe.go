@@ -1,5 +1,5 @@
 // Package probe watches the disk of a data service: every second while it is in use or has a fault,
-// and otherwise once a minute. A round writes and syncs a file, and visits all partitions.
+// and otherwise once a minute. A round writes and syncs a file. Some rounds also visit all partitions.
 package probe
 
 import (
@@ -18,6 +18,9 @@ import (
 const (
 	// interval is the time between two rounds while the disk is in use.
 	interval = time.Second
+	// walkInterval is the least time between two rounds that visit all partitions. That takes
+	// thousands of system calls.
+	walkInterval = 5 * time.Second
 	// hangTimeout is how long a health check waits for a probe. By then, the disk counts as hung.
 	hangTimeout = 2500 * time.Millisecond
 )
@@ -85,10 +88,28 @@ func (d *Disk) Run(ctx context.Context) {
 		})
 	}
 
+	walkDue := make(chan struct{}, 1)
+	background.Go(func(ctx context.Context) { d.walkWhenDue(ctx, walkDue) })
+
 	for d.awaitUse(ctx) {
-		for _, check := range checks {
-			check.Soon()
+		d.health.Soon()
+		signal(walkDue)
+	}
+}
+
+// walkWhenDue has the partitions visited after each signal on due, but rests for walkInterval in
+// between. It returns when ctx is done.
+func (d *Disk) walkWhenDue(ctx context.Context, due <-chan struct{}) {
+	for {
+		select {
+		case <-due:
+		case <-ctx.Done():
+			return
 		}
+
+		d.partitions.Soon()
+		d.index.Soon()
+		fresh.Wait(ctx, nil, walkInterval)
 	}
 }
 
@@ -129,17 +150,18 @@ func (d *Disk) Has(name string) (bool, error) {
 // use notes that a request needs the disk, until the caller calls done.
 func (d *Disk) use() (done func()) {
 	d.users.Add(1)
-	d.signalUse()
+	signal(d.used)
 
 	return func() {
-		d.signalUse()
+		signal(d.used)
 		d.users.Add(-1)
 	}
 }
 
-func (d *Disk) signalUse() {
+// signal gives a channel its one element, unless it has it.
+func signal(c chan<- struct{}) {
 	select {
-	case d.used <- struct{}{}:
+	case c <- struct{}{}:
 	default: // already signaled
 	}
 }

@@ -83,6 +83,23 @@ func TestBusyDiskIsProbed(t *testing.T) {
 	})
 }
 
+// TestBusyDiskIsRarelyWalked fails if each probe visits all partitions, or if no visit follows the
+// last request.
+func TestBusyDiskIsRarelyWalked(t *testing.T) {
+	withDisk(t, func(t *testing.T, d *Disk) {
+		busyUntil := time.Now().Add(4*walkInterval - 2*interval)
+		go serve(d, time.Until(busyUntil))
+
+		walks := 0
+		for time.Now().Before(busyUntil) {
+			<-d.PartitionsChecked()
+			walks++
+		}
+		require.Equal(t, 5, walks)
+		require.LessOrEqual(t, time.Since(busyUntil), walkInterval)
+	})
+}
+
 // TestProbeFollowsLastRequest fails if heartbeats report the free space from before a write for a
 // minute, or if a lookup does not count as a use.
 func TestProbeFollowsLastRequest(t *testing.T) {
