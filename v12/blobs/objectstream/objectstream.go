@@ -26,6 +26,7 @@ type Client struct {
 func NewClient(tlsConfig *tls.Config) *Client {
 	peerClient := peer.New(tlsConfig)
 	peerClient.Format = strconv.Itoa(format.Current)
+	peerClient.UseLargeWrites()
 	return &Client{Client: peerClient}
 }
 
