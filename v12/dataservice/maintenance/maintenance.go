@@ -30,7 +30,6 @@ import (
 
 	"gostore/chapter12/dataservice/objects"
 	"gostore/chapter12/dataservice/store"
-	"gostore/chapter12/dataservice/writeback"
 	"gostore/common/httpd"
 )
 
@@ -151,7 +150,7 @@ func (h *handler) receive(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	body := h.store.WithinReserve(httpd.NewBody(w, r), store.HalfReserve)
-	return h.store.PutIfAbsent(name, writeback.Reader(body), r.ContentLength)
+	return h.store.PutIfAbsent(name, body, r.ContentLength)
 }
 
 func notFound() error {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gostore/chapter12/dataservice/store"
-	"gostore/chapter12/dataservice/writeback"
 	"gostore/common/httpd"
 )
 
@@ -48,7 +47,7 @@ func (h *handler) put(w http.ResponseWriter, r *http.Request) error {
 // arrives, so that many requests at once need little memory.
 func (h *handler) storeShard(name string, body io.Reader, size int64) (lease time.Duration, err error) {
 	if size > maxInMemory {
-		return h.store.PutLarge(name, writeback.Reader(body), size)
+		return h.store.PutLarge(name, body, size)
 	}
 
 	content := h.buffers.Get(int(size))

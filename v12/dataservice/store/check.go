@@ -19,6 +19,11 @@ type intactShard struct {
 // verifyShard reads a whole shard file. It returns an error if a byte has changed, or if the file
 // is not the shard called name.
 func verifyShard(file io.ReaderAt, size int64, name string) (intactShard, error) {
+	return verifyRest(file, size, name, new(rs.Precheck))
+}
+
+// verifyRest is like verifyShard, but skips the blocks that passed a check when the file arrived.
+func verifyRest(file io.ReaderAt, size int64, name string, check *rs.Precheck) (intactShard, error) {
 	blob, shard, err := verifyHeader(file, name)
 	if err != nil {
 		return intactShard{}, err
@@ -29,8 +34,9 @@ func verifyShard(file io.ReaderAt, size int64, name string) (intactShard, error)
 		return intactShard{}, err
 	}
 
-	blocks := io.NewSectionReader(file, rs.HeaderSize, size)
-	if err := verifyBlocks(blocks, blob, shard, table); err != nil {
+	first := check.Verified(table)
+	blocks := io.NewSectionReader(file, table.Offset(first), size)
+	if err := verifyBlocks(blocks, first, blob, shard, table); err != nil {
 		return intactShard{}, err
 	}
 	return intactShard{blob: blob, number: shard, encoding: table.Encoding()}, nil
@@ -58,11 +64,11 @@ func readTable(file io.ReaderAt, size int64, blob rs.Blob, shard int) (*rs.Table
 	return table, nil
 }
 
-// verifyBlocks reads the blocks of a shard, one for each stripe (section) of the blob, and compares
-// each with the checksum that follows it. It stops at the first error.
-func verifyBlocks(blocks io.Reader, blob rs.Blob, shard int, table *rs.Table) error {
+// verifyBlocks reads the blocks of a shard, one for each stripe (section) of the blob from first on,
+// and compares each with the checksum that follows it. It stops at the first error.
+func verifyBlocks(blocks io.Reader, first int64, blob rs.Blob, shard int, table *rs.Table) error {
 	var buffer []byte // reused for all blocks
-	for n := range blob.Stripes() {
+	for n := first; n < blob.Stripes(); n++ {
 		blockLen := table.BlockLen(n)
 		storedLen := blockLen + rs.ChecksumSize
 		buffer = slices.Grow(buffer[:0], storedLen)

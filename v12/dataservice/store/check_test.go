@@ -61,7 +61,7 @@ func TestVerifyBlocksStopsAtReadError(t *testing.T) {
 		disk := &failingDisk{}
 		reader := io.MultiReader(strings.NewReader(blocks[:readable]), disk)
 
-		err := verifyBlocks(reader, blob, shard, table)
+		err := verifyBlocks(reader, 0, blob, shard, table)
 		require.ErrorIs(t, err, syscall.EIO, "a read error after %d bytes is not returned", readable)
 		require.NotErrorIs(t, err, rs.ErrCorrupt, "a block that could not be read is reported as corrupt")
 		require.Equal(t, 1, disk.reads, "verifyBlocks goes on reading after an error")

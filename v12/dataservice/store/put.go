@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"gostore/chapter12/rs"
 	"gostore/common/files"
 	"gostore/common/hash"
 	"gostore/common/httpd"
@@ -26,8 +27,11 @@ func (s *Store) Put(name string, content []byte) (time.Duration, error) {
 		return 0, err
 	}
 
+	var check rs.Precheck
+	_, _ = check.Write(content) // never fails
+
 	size := int64(len(content))
-	shard, err := verifyShard(bytes.NewReader(content), size, name)
+	shard, err := verifyRest(bytes.NewReader(content), size, name, &check)
 	if err != nil {
 		return 0, wrongShardError(name, err)
 	}
@@ -97,7 +101,7 @@ func (s *Store) PutIfAbsent(name string, body io.Reader, size int64) error {
 	if err != nil {
 		return err
 	}
-	if _, err := receiveShard(temp, body, name); err != nil {
+	if _, err := s.receiveShard(temp, body, name); err != nil {
 		return errors.Join(err, temp.Drop())
 	}
 
@@ -115,24 +119,3 @@ func (s *Store) PutIfAbsent(name string, body io.Reader, size int64) error {
 	return s.publish(name, temp.CommitOrUndo)
 }
 
-// receiveShard copies body to temp, and checks that it is the intact shard called name.
-func receiveShard(temp *files.Temp, body io.Reader, name string) (intactShard, error) {
-	if _, err := temp.Append(body); err != nil {
-		return intactShard{}, err
-	}
-	return verifyTemp(temp, name)
-}
-
-// verifyTemp is verifyShard for a new file. The error is a 400, or a 503 if the disk is to blame.
-func verifyTemp(temp *files.Temp, name string) (intactShard, error) {
-	newFile, size, err := temp.Written()
-	if err != nil {
-		return intactShard{}, newFileError(name, err)
-	}
-
-	shard, err := verifyShard(newFile, size, name)
-	if err != nil {
-		return intactShard{}, newFileError(name, err)
-	}
-	return shard, nil
-}

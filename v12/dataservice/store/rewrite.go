@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"time"
 
+	"gostore/chapter12/rs"
 	"gostore/common/files"
 )
 
@@ -21,9 +22,9 @@ const closeDelay = 200 * time.Millisecond
 var errOtherFile = errors.New("another file has this name")
 
 // CommitForClient is like Commit, but does the same work whether or not the store has the shard. The
-// error is a 400 if temp is not intact.
-func (s *Store) CommitForClient(temp *files.Temp, name string) (isNew bool, err error) {
-	shard, err := verifyTemp(temp, name)
+// error is a 400 if temp is not intact. check is the one from Receive.
+func (s *Store) CommitForClient(temp *files.Temp, name string, check *rs.Precheck) (isNew bool, err error) {
+	shard, err := verifyTemp(temp, name, check)
 	if err != nil {
 		return false, errors.Join(err, temp.Drop())
 	}

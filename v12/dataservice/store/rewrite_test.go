@@ -44,11 +44,13 @@ func putStreamed(s *Store, name, content string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := temp.Append(strings.NewReader(content)); err != nil {
+
+	var check rs.Precheck
+	if _, err := s.Receive(temp, strings.NewReader(content), &check); err != nil {
 		return err
 	}
 
-	_, err = s.CommitForClient(temp, name)
+	_, err = s.CommitForClient(temp, name, &check)
 	return err
 }
 

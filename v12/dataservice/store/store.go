@@ -15,6 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"gostore/chapter12/dataservice/writeback"
+	"gostore/chapter12/internal/buffers"
 	"gostore/common/files"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
@@ -34,6 +36,7 @@ type Store struct {
 
 	dir    *files.Dir
 	counts metrics.Shards
+	chunks *buffers.Pool // for Receive
 
 	mu    sync.RWMutex
 	index map[indexKey]struct{} // the files that can be read
@@ -63,6 +66,7 @@ func Open(dir *files.Dir, age time.Duration, stats *metrics.Set) (*Store, error)
 		Log:    slog.New(slog.DiscardHandler),
 		dir:    dir,
 		counts: stats.Shards(),
+		chunks: buffers.New(writeback.ChunkSize),
 		index:  map[indexKey]struct{}{},
 		unread: map[string]*sync.Once{},
 		uses:   newUses(age),

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"gostore/chapter12/dataservice/store"
-	"gostore/chapter12/dataservice/writeback"
 	"gostore/chapter12/rs"
 	"gostore/common/httpd"
 	"gostore/common/names"
@@ -69,7 +68,7 @@ func (us *Uploads) patch(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	body := us.store.WithinReserve(httpd.NewBodyWithin(w, r, lifetime), upload.claim)
-	n, err := upload.file.Append(writeback.Reader(body))
+	n, err := us.store.Receive(upload.file, body, &upload.check)
 	if err != nil {
 		return errors.Join(err, upload.file.Drop())
 	}
@@ -92,12 +91,7 @@ func (us *Uploads) commit(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
-	commit := us.store.Commit
-	if upload.claim == store.NoReserve {
-		commit = us.store.CommitForClient
-	}
-
-	isNew, err := commit(upload.file, upload.name)
+	isNew, err := us.commitFile(upload)
 	if err != nil {
 		return err
 	}

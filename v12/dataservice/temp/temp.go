@@ -20,6 +20,7 @@ import (
 	"uuid"
 
 	"gostore/chapter12/dataservice/store"
+	"gostore/chapter12/rs"
 	"gostore/common/files"
 	"gostore/common/httpd"
 )
@@ -46,6 +47,7 @@ type upload struct {
 	written  int64 // bytes received
 	claim    store.Claim
 	file     *files.Temp
+	check    rs.Precheck // of the bytes received
 	lastUsed time.Time
 }
 
@@ -69,6 +71,14 @@ func (us *Uploads) begin(name string, size int64, claim store.Claim) (id string,
 	id = uuid.New().String()
 	us.release(id, &upload{name: name, size: size, claim: claim, file: file})
 	return id, nil
+}
+
+// commitFile stores the file of an upload, and reports whether it is new.
+func (us *Uploads) commitFile(upload *upload) (isNew bool, err error) {
+	if upload.claim == store.NoReserve {
+		return us.store.CommitForClient(upload.file, upload.name, &upload.check)
+	}
+	return us.store.Commit(upload.file, upload.name)
 }
 
 // take removes an upload from those in progress, so that no other request can use it.
