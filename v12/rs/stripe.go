@@ -1,5 +1,7 @@
 package rs
 
+import "slices"
+
 // Stripe is a reusable buffer for one stripe of a blob. It has the blob's bytes, and the six blocks
 // that store them, with their checksums. Call Reset, Borrow or Expect to begin the next
 // stripe. A stripe is up to 512 KiB of the blob. Each shard stores one of its blocks.
@@ -26,6 +28,11 @@ func NewStripe(blob Blob) *Stripe {
 	stripe := &Stripe{}
 	stripe.Renew(blob)
 	return stripe
+}
+
+// NewStripeIn returns a stripe that uses the caller's memory, which must have space for six blocks.
+func NewStripeIn(blob Blob, memory []byte) *Stripe {
+	return &Stripe{blob: blob, memory: slices.Clip(memory)}
 }
 
 // Renew prepares s for another blob. It reuses the memory if there is enough.

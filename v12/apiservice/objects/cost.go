@@ -15,7 +15,7 @@ const (
 	stripeMemory = 1536 << 10
 
 	// copyMemory is for the buffers through which a PUT streams its body and its six shards.
-	copyMemory = 768 << 10
+	copyMemory = 1024 << 10
 
 	// spoolBuffer is for copying a piece into a file.
 	spoolBuffer = 256 << 10

@@ -19,6 +19,8 @@ type Stripes = iter.Seq2[*rs.Stripe, error]
 // EncodeStripes returns the encoded stripes of the blob in body. If the blob is already stored at
 // locations, they have its encoding, because blocks from different compressor versions cannot be
 // decoded together. The stored table shows whether ours is the same, so normally no block is read.
+//
+// It reads body one stripe ahead, in another goroutine, but only until the iteration returns.
 func (c *Client) EncodeStripes(
 	ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations,
 ) Stripes {
@@ -28,12 +30,12 @@ func (c *Client) EncodeStripes(
 		stored.mayBeNew = true
 		encoder := newEncoder(stored)
 
-		buffer := c.dataPool.Get(blob.StripeLen(0))
-		defer c.dataPool.Put(buffer)
+		reader := c.newBodyReader(blob, body)
+		defer reader.close()
 
 		for number := range blob.Stripes() {
-			data := buffer[:blob.StripeLen(number)]
-			if _, err := io.ReadFull(body, data); err != nil {
+			data, err := reader.next()
+			if err != nil {
 				yield(nil, err)
 				return
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -70,51 +71,47 @@ func (c *Client) WriteWhole(ctx context.Context, blob rs.Blob, content []byte, t
 	return stored, start.Add(shortestLease), writers.checkQuorum()
 }
 
-// encodeShardFiles encodes a blob and returns its shard files. They point into the buffer memory,
-// which must have space for six files of the maximum size.
+// encodeShardFiles encodes a blob and returns the parts of its shard files. They point into content
+// and into the buffer memory, which must have space for six files of the maximum size.
 //
 // A file has a header, one block with its checksum for each stripe (up to 512 KiB of the blob), and
 // a table that says how the stripes are encoded.
-func (c *Client) encodeShardFiles(blob rs.Blob, content, memory []byte) ([rs.Shards][]byte, error) {
-	stripe := c.newStripe(blob)
-	defer c.recycle(stripe)
-
-	// Each file begins empty, with a sixth of memory as its capacity.
-	var files [rs.Shards][]byte
-	maxSize := int(blob.MaxShardSize())
+func (c *Client) encodeShardFiles(blob rs.Blob, content, memory []byte) ([rs.Shards]net.Buffers, error) {
+	var files [rs.Shards]net.Buffers
 	for shard := range files {
-		start := shard * maxSize
-		files[shard] = memory[start : start : start+maxSize]
-		files[shard] = append(files[shard], blob.Header(shard)...)
+		files[shard] = net.Buffers{blob.Header(shard)}
 	}
 
 	table := rs.NewTable(blob)
 	for number := range blob.Stripes() {
-		stripe.Reset(number)
-		n := copy(stripe.Data(), content)
-		content = content[n:]
+		blocksLen := rs.Shards * blob.MaxBlockLen(number)
+		stripe := rs.NewStripeIn(blob, memory[:blocksLen])
+		memory = memory[blocksLen:]
+
+		dataLen := blob.StripeLen(number)
+		stripe.Borrow(number, content[:dataLen])
+		content = content[dataLen:]
 
 		if err := c.coder.Encode(stripe); err != nil {
-			return [rs.Shards][]byte{}, err
+			return [rs.Shards]net.Buffers{}, err
 		}
 		table.Add(stripe)
 
 		for shard := range files {
 			block, sum := stripe.Buffers(shard)
-			files[shard] = append(files[shard], block...)
-			files[shard] = append(files[shard], sum...)
+			files[shard] = append(files[shard], block, sum)
 		}
 	}
 
 	for shard := range files {
-		files[shard] = append(files[shard], table.Trailer(shard)...)
+		files[shard] = append(files[shard], table.Trailer(shard))
 	}
 	return files, nil
 }
 
 // putFile sends a whole shard file and returns for how long it is protected from removal. If a data
 // service fails, another one gets the file, and becomes w.address.
-func (w *shardWriter) putFile(ctx context.Context, dataClient *objectstream.Client, blob rs.Blob, file []byte,
+func (w *shardWriter) putFile(ctx context.Context, dataClient *objectstream.Client, blob rs.Blob, file net.Buffers,
 	targets *placement.Targets) (time.Duration, error) {
 	name := shardName(blob, w.shard)
 	for {

@@ -103,14 +103,14 @@ func TestSmallObjectsReuseMemory(t *testing.T) {
 	client, content := newTestClient(t), random(MaxSmall)
 	b := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
 	into := make([]byte, MaxSmall)
+	files := shardFiles(t, b, content)
 	const rounds = 50
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for range rounds {
 		memory := client.filePool.Get(rs.Shards * int(b.MaxShardSize()))
-		files, err := client.encodeShardFiles(b, content, memory)
+		_, err := client.encodeShardFiles(b, content, memory)
 		require.NoError(t, err)
-		require.Same(t, &memory[0], &files[0][0], "the files are not in the memory that the caller has passed")
 		require.NoError(t, client.decodeShardFiles(b, files, into), "the files cannot be decoded again")
 		client.filePool.Put(memory)
 	}
@@ -201,7 +201,7 @@ func TestReadSmallConcurrently(t *testing.T) {
 // TestShardFiles compares the files of a small blob with those of a large one, in memory that was used before.
 func TestShardFiles(t *testing.T) {
 	client := newTestClient(t)
-	for _, content := range [][]byte{nil, {1}, random(5000), bytes.Repeat([]byte(greeting), 50_000), random(rs.StripeSize + 1)} {
+	for _, content := range [][]byte{nil, {1}, random(5000), random(20_001), bytes.Repeat([]byte(greeting), 50_000), random(rs.StripeSize + 1)} {
 		b, before := rs.NewBlob(int64(len(content)), sha256.Sum256(content)), slices.Clone(content)
 		size := int(b.MaxShardSize())
 		memory := bytes.Repeat([]byte{0xa5}, rs.Shards*size)
@@ -209,10 +209,27 @@ func TestShardFiles(t *testing.T) {
 		require.NoError(t, err, "encodeShardFiles fails for %d bytes", len(content))
 		require.True(t, bytes.Equal(before, content), "encodeShardFiles changes the content")
 		for shard, want := range shardFiles(t, b, content) {
-			require.True(t, b.IsPadding(shard) || bytes.Equal(want, files[shard]),
+			require.True(t, b.IsPadding(shard) || bytes.Equal(want, slices.Concat(files[shard]...)),
 				"file %d of %d bytes is not its header, the blocks of all stripes with their checksums, and its table", shard, len(content))
-			require.True(t, b.IsPadding(shard) || &memory[shard*size] == &files[shard][0], "file %d is not at its place in memory", shard)
 		}
+	}
+}
+
+// TestShardFilesCopyNothing checks that the blocks of incompressible bytes are sent from where they lie.
+func TestShardFilesCopyNothing(t *testing.T) {
+	content := random(rs.StripeSize)
+	memory := make([]byte, shardFilesSize(rs.StripeSize))
+
+	files, err := newTestClient(t).encodeShardFiles(blobOf(content), content, memory)
+	require.NoError(t, err)
+
+	for shard, file := range files {
+		want := memory
+		if shard < rs.DataShards {
+			want = content
+		}
+		block := file[1]
+		require.Same(t, &want[shard*rs.BlockSize], &block[0], "block %d is a copy", shard)
 	}
 }
 
@@ -226,23 +243,11 @@ func TestShardFilesConcurrently(t *testing.T) {
 		want := shardFiles(t, b, content)
 		writers.Go(func() {
 			for range 20 {
-				if files, _ := client.encodeShardFiles(b, content, make([]byte, rs.Shards*b.MaxShardSize())); !bytes.Equal(want[5], files[5]) {
-					t.Error("concurrent writes disturb each other: a stripe is recycled too early")
+				if files, _ := client.encodeShardFiles(b, content, make([]byte, rs.Shards*b.MaxShardSize())); !bytes.Equal(want[5], slices.Concat(files[5]...)) {
+					t.Error("concurrent writes disturb each other: they share memory")
 				}
 			}
 		})
 	}
 	writers.Wait()
-}
-
-// TestShardFilesRecyclesItsStripe looks for the stripe in the pool. A pool may forget it, so the test tries several
-// times.
-func TestShardFilesRecyclesItsStripe(t *testing.T) {
-	client, b, recycled := newTestClient(t), greetingBlob(), false
-	for try := 0; try < 100 && !recycled; try++ {
-		_, err := client.encodeShardFiles(b, []byte(greeting), make([]byte, rs.Shards*b.MaxShardSize()))
-		require.NoError(t, err)
-		recycled = client.stripePool.Get() != nil
-	}
-	require.True(t, recycled, "encodeShardFiles does not recycle its stripe")
 }

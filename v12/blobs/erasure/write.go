@@ -66,7 +66,7 @@ func (c *Client) Write(ctx context.Context, blob rs.Blob, stripes Stripes, to pl
 
 // send sends the headers, then one stripe at a time, then the table that ends each shard file and
 // says how the stripes are encoded.
-// After each stripe it waits for the slowest data service, so only one stripe is in memory.
+// After each stripe it waits for the slowest data service, so stripes do not pile up in memory.
 func (writers *shardWriters) send(ctx context.Context, blob rs.Blob, stripes Stripes) error {
 	// If too few uploads have begun, fail before the client has to send the blob.
 	if err := writers.checkQuorum(); err != nil {

@@ -1,11 +1,12 @@
 package objectstream
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,13 +16,15 @@ import (
 // Put stores a whole shard file durably on the data service at address. It returns for how
 // long the shard is protected from removal. The caller may reuse file afterwards. The error is a
 // 409 if the data service holds an intact shard that is compressed differently.
-func (c *Client) Put(ctx context.Context, address, name string, file []byte) (time.Duration, error) {
+func (c *Client) Put(ctx context.Context, address, name string, file net.Buffers) (time.Duration, error) {
 	url := "http://" + address + "/objects/" + name
 	request, err := http.NewRequestWithContext(ctx, http.MethodPut, url, nil)
 	if err != nil {
 		return 0, err
 	}
-	request.ContentLength = int64(len(file))
+	for _, part := range file {
+		request.ContentLength += int64(len(part))
+	}
 
 	var reading sync.WaitGroup
 	request.Body = newTrackedBody(file, &reading)
@@ -67,15 +70,17 @@ func (c *Client) ReadWhole(ctx context.Context, address, name string, buffer []b
 // trackedBody is a request body that reports when net/http has finished reading it. That may be
 // after the response.
 type trackedBody struct {
-	*bytes.Reader
+	io.Reader
 	done func()
 }
 
 // newTrackedBody returns a body that reads file. reading.Wait blocks until the body is closed.
-func newTrackedBody(file []byte, reading *sync.WaitGroup) *trackedBody {
+func newTrackedBody(file net.Buffers, reading *sync.WaitGroup) *trackedBody {
+	unread := slices.Clone(file) // reading consumes the list
+
 	reading.Add(1)
 	return &trackedBody{
-		Reader: bytes.NewReader(file),
+		Reader: &unread,
 		done:   sync.OnceFunc(reading.Done), // a body may be closed more than once
 	}
 }
