@@ -25,13 +25,13 @@ func (c *Client) EncodeStripes(
 	ctx context.Context, blob rs.Blob, body io.Reader, locations placement.Locations,
 ) Stripes {
 	return func(yield func(*rs.Stripe, error) bool) {
+		reader := c.newBodyReader(blob, body)
+		defer reader.close()
+
 		stored := c.OpenRange(ctx, blob, locations, 0, blob.Size())
 		defer stored.Close()
 		stored.mayBeNew = true
 		encoder := newEncoder(stored)
-
-		reader := c.newBodyReader(blob, body)
-		defer reader.close()
 
 		for number := range blob.Stripes() {
 			data, err := reader.next()
