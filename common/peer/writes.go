@@ -9,9 +9,9 @@ import (
 	"sync"
 )
 
-// A write to a socket costs about the same for 16 KiB as for 64 KiB, and wakes the receiver. net/http
-// copies a body in steps of 32 KiB, and TLS writes each record of 16 KiB by itself. From chapter 12
-// on, a connection avoids both:
+// Each write to a socket is a system call, sends a packet, and wakes the receiver. net/http copies
+// a body in steps of 32 KiB, and TLS writes each record of 16 KiB by itself. From chapter 12 on, a
+// connection avoids both:
 //
 //	net/http
 //	copyingConn   copies a body of known length in large steps

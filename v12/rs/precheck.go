@@ -2,8 +2,8 @@ package rs
 
 import "encoding/binary"
 
-// Precheck verifies the blocks of a shard file while the file arrives, so that they need not be read
-// back. Only the table at the end says how long they are, so it expects stripes that are not
+// Precheck verifies the blocks of a shard file while the file arrives, so that they need not be
+// read back. Only the table at the end says how long they are, so it expects stripes that are not
 // compressed, and stops at the first block that does not fit its checksum. The zero value is ready
 // for the first byte of a file.
 type Precheck struct {

@@ -94,8 +94,8 @@ func (s *Stripe) divideIntoBlocks(encoding entry) {
 	}
 }
 
-// fillDataBlocks makes the data blocks show the encoded stripe. Only a block that it does not fill is
-// copied. The rest of such a block must be zeros, but may still have bytes of an earlier stripe.
+// fillDataBlocks makes the data blocks show the encoded stripe. Only a block that it does not fill
+// is copied. The rest of such a block must be zeros, but may still have bytes of an earlier stripe.
 func (s *Stripe) fillDataBlocks() {
 	rest := s.encoded()
 	for shard, block := range s.blocks[:DataShards] {

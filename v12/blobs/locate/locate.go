@@ -97,11 +97,12 @@ func (l *Locator) locateWithin(ctx context.Context, blob rs.Blob, except placeme
 	return l.askEverybody(ctx, blob, atHome, except, broadcastWait)
 }
 
-// LocateForWrite returns where a PUT should look for the encoding of a blob. If no home has a shard,
-// the blob is most likely new, so it asks no other data service. If it is not new, it is stored twice
-// until maintenance has removed the old shards.
+// LocateForWrite returns where a PUT should look for the encoding of a blob. If no home has a
+// shard, the blob is most likely new, so it asks no other data service. If it is not new, it is
+// stored twice until maintenance has removed the old shards.
 //
-// For a new blob it returns the homes too, so that a PUT sends the same requests as for a stored one.
+// For a new blob it returns the homes too, so that a PUT sends the same requests as for a stored
+// one.
 func (l *Locator) LocateForWrite(ctx context.Context, blob rs.Blob) (placement.Locations, error) {
 	start := time.Now()
 	defer l.counts.Took.UpdateDuration(start)
@@ -125,8 +126,8 @@ func (l *Locator) LocateExcept(ctx context.Context, blob rs.Blob, except placeme
 	return locations, err
 }
 
-// askHomes returns the shards that are at home, and the homes that have replied. It skips homes that
-// were slow recently.
+// askHomes returns the shards that are at home, and the homes that have replied. It skips homes
+// that were slow recently.
 func (l *Locator) askHomes(ctx context.Context, blob rs.Blob) (atHome, replied placement.Locations) {
 	freePermit := budget.TakePermit(ctx)
 	defer freePermit()

@@ -1,5 +1,6 @@
 // Package probe watches the disk of a data service: every second while it is in use or has a fault,
-// and otherwise once a minute. A round writes and syncs a file. Some rounds also visit all partitions.
+// and otherwise once a minute. A round writes and syncs a file. Some rounds also visit all
+// partitions.
 package probe
 
 import (

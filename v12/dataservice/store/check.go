@@ -64,8 +64,8 @@ func readTable(file io.ReaderAt, size int64, blob rs.Blob, shard int) (*rs.Table
 	return table, nil
 }
 
-// verifyBlocks reads the blocks of a shard, one for each stripe (section) of the blob from first on,
-// and compares each with the checksum that follows it. It stops at the first error.
+// verifyBlocks reads the blocks of a shard, one for each stripe (section) of the blob from first
+// on, and compares each with the checksum that follows it. It stops at the first error.
 func verifyBlocks(blocks io.Reader, first int64, blob rs.Blob, shard int, table *rs.Table) error {
 	var buffer []byte // reused for all blocks
 	for n := first; n < blob.Stripes(); n++ {

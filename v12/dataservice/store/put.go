@@ -118,4 +118,3 @@ func (s *Store) PutIfAbsent(name string, body io.Reader, size int64) error {
 	s.uses.record(name)
 	return s.publish(name, temp.CommitOrUndo)
 }
-

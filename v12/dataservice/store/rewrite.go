@@ -21,8 +21,8 @@ const closeDelay = 200 * time.Millisecond
 // errOtherFile means that a name belongs to a file that may not be the same shard.
 var errOtherFile = errors.New("another file has this name")
 
-// CommitForClient is like Commit, but does the same work whether or not the store has the shard. The
-// error is a 400 if temp is not intact. check is the one from Receive.
+// CommitForClient is like Commit, but does the same work whether or not the store has the shard.
+// The error is a 400 if temp is not intact. check is the one from Receive.
 func (s *Store) CommitForClient(temp *files.Temp, name string, check *rs.Precheck) (isNew bool, err error) {
 	shard, err := verifyTemp(temp, name, check)
 	if err != nil {

@@ -56,8 +56,8 @@ func (r reader) WriteTo(w io.Writer) (int64, error) {
 	}
 }
 
-// fillChunk reads until the chunk is full, or an error occurs. Unlike io.ReadFull, it lets the caller
-// tell the end of the body from a connection that has broken.
+// fillChunk reads until the chunk is full, or an error occurs. Unlike io.ReadFull, it lets the
+// caller tell the end of the body from a connection that has broken.
 func (r reader) fillChunk() (filled int, err error) {
 	for filled < len(r.chunk) && err == nil {
 		var n int
