@@ -260,7 +260,7 @@ func knownLoops() []string {
 		"rabbitmq.watchedSocket.Read", // the reader of the AMQP library
 
 		// A data service.
-		"heartbeat.Announce", "probe.Disk.Run", "files.RunUntilDone",
+		"heartbeat.Announce", "probe.Disk.Run", "probe.Disk.walkWhenDue", "files.RunUntilDone",
 		"temp.Uploads.Sweep", "maintenance.SweepQuarantine",
 
 		// An API service.
