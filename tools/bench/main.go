@@ -8,6 +8,7 @@
 //	go run ./tools/bench -link 1gbit s3:v12 minio   one PUT or GET over links of that speed, as root; also with -jobs
 //	go run ./tools/bench -nights DIR s3:v12 minio   the space for two backups of a directory
 //	go run ./tools/bench -ranges s3:v12 s3:../before/v12   random ranges in 128 MiB and in 100 GiB, in turns
+//	go run ./tools/bench -operations all s3:v12 minio   every operation that users call, in turns
 //	go run ./tools/bench -seaweedfs PATH -compare v5 seaweedfs
 //	go run ./tools/bench -compare "SCAN_INTERVAL=1s v8" v8   settings of services, as in a shell
 //	go run ./tools/bench -grow 1000,100000 -plot growth.svg v9   with 1,000 and with 100,000 objects stored in advance
@@ -109,6 +110,8 @@ type options struct {
 	idle   bool
 	settle time.Duration // between the last PUT and the first window
 	window time.Duration
+
+	operations []operationCase
 }
 
 const (
@@ -145,6 +148,11 @@ func parse(args []string) (o options, err error) {
 			return err
 		})
 	flags.StringVar(&o.nights, "nights", "", "copy this `directory` twice instead, and report the space on the drives")
+	flags.Func("operations", "time single operations instead: all, or a `list` of prefixes like GetObject,List,tus",
+		func(s string) (err error) {
+			o.operations, err = parseOperations(s)
+			return err
+		})
 	flags.IntVar(&o.rounds, "rounds", 5, "measured rounds; a warm-up round precedes them")
 	flags.Func("volume", "approximate `size` of all objects of a cell or a job in one round (default 256MiB)",
 		func(s string) (err error) {
@@ -209,7 +217,7 @@ func (o options) check() error {
 		return errors.New("-ranges takes no -content or -maintenance")
 	case o.ranges && !allOverS3(o.targets):
 		return errors.New("-ranges takes only chapters over S3, as in s3:v12, because it writes into their index")
-	case o.link > 0 && (o.ranges || o.idle || len(o.grow)+o.list+o.withMaintenance() > 0):
+	case o.link > 0 && (o.ranges || o.idle || len(o.operations)+len(o.grow)+o.list+o.withMaintenance() > 0):
 		return errors.New("-link takes no other measurement than -jobs")
 	case o.link > 0 && (o.unsigned || o.profile != ""):
 		return errors.New("-link takes no -unsigned or -profile")
@@ -219,6 +227,8 @@ func (o options) check() error {
 		return errors.New("-link runs the embedded servers on its own machines: unset STACK")
 	case o.nights != "" && (o.ranges || o.idle || o.link > 0 || len(o.jobs)+len(o.grow)+o.list+o.withMaintenance() > 0):
 		return errors.New("-nights takes no other measurement")
+	case o.nights != "" && len(o.operations) > 0:
+		return errors.New("-nights takes no -operations")
 	case o.nights != "" && (o.text || o.unsigned || o.profile != ""):
 		return errors.New("-nights takes no -content, -unsigned or -profile")
 	case o.nights != "" && !allOverS3(withoutMinIO(o.targets)):
@@ -259,6 +269,8 @@ func (o options) check() error {
 		return errors.New("-rounds: at least one")
 	case o.services < dataServices:
 		return fmt.Errorf("-services: at least %d", dataServices)
+	case len(o.operations) > 0:
+		return o.checkOperations()
 	}
 	return nil
 }
@@ -316,6 +328,8 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 		err = r.measureNights(ctx, o, dir, w)
 	case o.ranges:
 		err = r.measureRanges(ctx, o, dir, w)
+	case len(o.operations) > 0:
+		err = r.measureOperations(ctx, o, dir, w)
 	case len(o.grow) > 0:
 		err = r.grow(ctx, o, dir, w)
 	case o.list > 0:

@@ -29,8 +29,9 @@ type report struct {
 	Jobs     []*jobResult      `json:"jobs,omitempty"`
 	Ranges   []*rangeResult    `json:"ranges,omitempty"`
 
-	Transfers []*transferResult `json:"transfers,omitempty"`
-	Backups   []*backup         `json:"backups,omitempty"`
+	Transfers  []*transferResult `json:"transfers,omitempty"`
+	Backups    []*backup         `json:"backups,omitempty"`
+	Operations []operationResult `json:"operations,omitempty"`
 }
 
 // measured has the results of one target.
