@@ -11,6 +11,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -156,7 +157,7 @@ func (s *Service) assemble(
 	r *request, upload es.Metadata, requested []requestedPart, progress io.Writer,
 ) (es.Metadata, error) {
 	ctx := r.Context()
-	stored, err := s.storedParts(ctx, r.uploadID())
+	stored, err := s.buckets.Parts(ctx, r.uploadID(), partNumbers(requested))
 	if err != nil {
 		return es.Metadata{}, err
 	}
@@ -326,6 +327,19 @@ func (s *Service) findCompletedVersion(r *request) (es.Metadata, error) {
 		return es.Metadata{}, es.ErrNotFound
 	}
 	return version, nil
+}
+
+// partNumbers returns the valid numbers in a client's list, each once. selectParts refuses the others.
+func partNumbers(requested []requestedPart) []int {
+	var numbers []int
+	for _, part := range requested {
+		if 1 <= part.PartNumber && part.PartNumber <= maxParts {
+			numbers = append(numbers, part.PartNumber)
+		}
+	}
+
+	slices.Sort(numbers)
+	return slices.Compact(numbers)
 }
 
 // selectParts returns the stored parts that a client has listed, or the first mistake in its list.

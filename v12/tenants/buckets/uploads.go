@@ -48,6 +48,44 @@ func UploadIDOfPart(name string) string {
 	return strings.Split(name, "/")[1]
 }
 
+// Parts returns those of an upload's parts with these numbers that exist, by number. It reads them
+// by ID, so it needs no refresh, which would cost more than the rest of a completion.
+func (s *Store) Parts(ctx context.Context, id string, numbers []int) (map[int]es.Metadata, error) {
+	newest := map[int]es.Listed{}
+
+	// A part that was sent again has several versions. Go on with each until the next one is missing.
+	for previous := int64(0); len(numbers) > 0; previous++ {
+		var versions []es.Metadata
+		for _, number := range numbers {
+			versions = append(versions, es.Metadata{Name: PartName(id, number), Version: previous})
+		}
+		successors, err := s.Metadata.Successors(ctx, versions)
+		if err != nil {
+			return nil, err
+		}
+
+		var found []int
+		for i, successor := range successors {
+			if successor.Version > 0 || successor.Err != nil {
+				newest[numbers[i]] = successor
+				found = append(found, numbers[i])
+			}
+		}
+		numbers = found
+	}
+
+	parts := map[int]es.Metadata{}
+	for number, part := range newest {
+		if part.Err != nil {
+			return nil, part.Err
+		}
+		if !part.Removed {
+			parts[number] = part.Metadata
+		}
+	}
+	return parts, nil
+}
+
 // EndUpload ends the upload with this name, by adding a version without content, which replaces the
 // upload's version because both have the ID "null". Maintenance removes the parts later.
 func (s *Store) EndUpload(ctx context.Context, name string) error {
