@@ -123,7 +123,7 @@ type caller struct {
 	received      bytes.Buffer
 	fixtures      map[string]string // see once
 	numNames      int
-	numExtensions int
+	numExtensions int // each run of lock extend needs a later date
 
 	seconds []float64 // of the timed calls in this turn
 	err     error

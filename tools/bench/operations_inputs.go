@@ -16,7 +16,7 @@ import (
 	"gostore/common/hash"
 )
 
-// No size is a round number of blocks or pieces, so that no store can be tuned to them.
+// No size is a whole number of blocks or pieces.
 const (
 	smallSize  = 3000
 	partSize   = 5_300_000 // S3 demands 5 MiB of each part but the last
@@ -29,6 +29,8 @@ type inputs struct {
 	manyKeys  int // in a bucket; whole folders, and at most a page
 	batch     int // keys of a DeleteObjects, and uploads in a list
 	manyParts int
+
+	lockedKeys int // in the bucket that gostore-admin changes
 }
 
 func inputsFor(volume int64) inputs {
@@ -38,6 +40,8 @@ func inputsFor(volume int64) inputs {
 		manyKeys:  int(folders) * folderKeys,
 		batch:     int(folders),
 		manyParts: int(max(scaled(12, volume), 2)),
+
+		lockedKeys: 3 * int(folders),
 	}
 }
 
@@ -46,7 +50,8 @@ func scaled(n, volume int64) int64 { return int64(float64(n) * float64(volume) /
 
 func (in inputs) String() string {
 	return fmt.Sprintf("Small is %d bytes, and large %d. Many are %d keys in folders of %d, or %d parts. "+
-		"A batch has %d.", smallSize, in.largeSize, in.manyKeys, folderKeys, in.manyParts, in.batch)
+		"A batch has %d. lock extend and rewind change %d keys.",
+		smallSize, in.largeSize, in.manyKeys, folderKeys, in.manyParts, in.batch, in.lockedKeys)
 }
 
 func bodyOf(content []byte) body { return body{bytes: content, digest: hash.Of(content)} }
@@ -175,7 +180,8 @@ func (c *caller) uploadParts(upload string, n int) string {
 		}
 
 		stored := c.do(s3Call("PUT", upload+"&partNumber="+strconv.Itoa(number)).sending(c.newBody(size)))
-		fmt.Fprintf(&parts, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", number, stored.header.Get("ETag"))
+		etag := stored.header.Get("ETag")
+		fmt.Fprintf(&parts, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", number, etag)
 	}
 	return "<CompleteMultipartUpload>" + parts.String() + "</CompleteMultipartUpload>"
 }

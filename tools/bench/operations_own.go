@@ -86,18 +86,18 @@ func tusCases() []operationCase {
 func adminCases() []operationCase {
 	now := func() string { return time.Now().Format(time.RFC3339Nano) }
 
-	// backups returns a bucket with many keys, and the times before and after they were stored.
+	// backups returns a bucket with locked keys, and the times before and after they were stored.
 	backups := func(c *caller) (bucket, whenEmpty, whenFull string) {
 		bucket = c.lockedBucket("admin")
 		whenEmpty = c.once("when empty", now)
 		whenFull = c.once("when full", func() string {
 			c.do(s3Call("PUT", bucket+"?object-lock").sendingText(lockXML))
-			c.fill(bucket, c.manyKeys)
+			c.fill(bucket, c.lockedKeys)
 			return now()
 		})
 		return bucket, whenEmpty, whenFull
 	}
-	allKeys := func(c *caller, field string) string { return fmt.Sprintf(`"%s":{"count":%d,`, field, c.manyKeys) }
+	allKeys := func(c *caller, field string) string { return fmt.Sprintf(`"%s":{"count":%d,`, field, c.lockedKeys) }
 
 	return []operationCase{
 		{"admin usage", "of the store", ownOnly, func(c *caller) {
@@ -111,17 +111,17 @@ func adminCases() []operationCase {
 			})
 			c.timeCommand(used, "quota")
 		}},
-		{"admin lock extend", "many keys", ownOnly, func(c *caller) {
+		{"admin lock extend", "", ownOnly, func(c *caller) {
 			bucket, _, _ := backups(c)
 			c.numExtensions++
 			days := strconv.Itoa(1 + c.numExtensions)
 			c.timeCommand(allKeys(c, "locked"), "lock", "extend", bucket, "--compliance-days", days)
 		}},
-		{"admin rewind", "many keys", ownOnly, func(c *caller) {
+		{"admin rewind", "", ownOnly, func(c *caller) {
 			bucket, whenEmpty, whenFull := backups(c)
-			// No maintenance runs here, so the command cannot rule out removals.
-			c.timeCommand(allKeys(c, "hidden"), "rewind", bucket, "--accept-removals", "--to", whenEmpty, "--allow-empty")
-			c.timeCommand(allKeys(c, "restored"), "rewind", bucket, "--accept-removals", "--to", whenFull)
+			rewind := []string{"rewind", bucket, "--accept-removals"} // it cannot ask maintenance
+			c.timeCommand(allKeys(c, "hidden"), append(rewind, "--to", whenEmpty, "--allow-empty")...)
+			c.timeCommand(allKeys(c, "restored"), append(rewind, "--to", whenFull)...)
 		}},
 	}
 }

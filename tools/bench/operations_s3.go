@@ -290,7 +290,8 @@ func multipartCases() []operationCase {
 	}
 	copyPart := func(c *caller, size int64) {
 		upload := c.newUpload(c.newPath())
-		c.time(s3Call("PUT", upload+"&partNumber=1").with("X-Amz-Copy-Source", c.object(size)).want("</CopyPartResult>"))
+		part := s3Call("PUT", upload+"&partNumber=1").with("X-Amz-Copy-Source", c.object(size))
+		c.time(part.want("</CopyPartResult>"))
 	}
 	listParts := func(c *caller, n int) {
 		upload := c.once(fmt.Sprint("parts ", n), func() string {
@@ -307,7 +308,7 @@ func multipartCases() []operationCase {
 		c.requireSize(path, int64(n-1)*partSize+smallSize)
 	}
 
-	// MinIO reads its disks only if the prefix is a whole key.
+	// MinIO takes a prefix for a whole key. Without one, it lists what its process remembers.
 	listUploads := func(c *caller, open, aborted int) {
 		bucket := c.once(fmt.Sprint("uploads ", open, aborted), func() string {
 			bucket := c.newBucket()
