@@ -6,6 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/cluster/placement"
@@ -51,7 +52,8 @@ func TestBodyIsNotReadAfterTheEnd(t *testing.T) {
 
 		var returned atomic.Bool
 		go func() {
-			for range client.EncodeStripes(t.Context(), blob, body, placement.Locations{}) {
+			for _, err := range client.EncodeStripes(t.Context(), blob, body, placement.Locations{}) {
+				assert.NoError(t, err)
 				break
 			}
 			returned.Store(true)
