@@ -71,7 +71,8 @@ func TestWrongResponseFailsRun(t *testing.T) {
 		callers := []*caller{newCaller(t.Context(), lazy, inputsFor(o.volume))}
 		runner := operationRunner{o: o, callers: callers, progress: &progress{}}
 
-		_, err := runner.runRounds(t.Context(), o.operations[0])
+		at := slices.IndexFunc(o.operations, func(c operationCase) bool { return c.name == operation })
+		_, err := runner.runRounds(t.Context(), o.operations[at])
 		require.ErrorContains(t, err, want, operation)
 	}
 }
