@@ -20,7 +20,8 @@ func Tests() []suite.Test {
 		versioningChangeTests(), clientTests())
 	rest := slices.Concat(accountTests(), permissionTests(), policyTests(), formTests(), tagTests(),
 		attributeTests(), lifecycleTests(), operatorTests(), pieceTests(), restTests(), hopelessTests(), quotaTests(),
-		lockTests(), defaultTests(), trailerTests(), givenUpTests(), changeTests(), logTests(), clientTestsOfChapter12(),
+		lockTests(), defaultTests(), trailerTests(), givenUpTests(), changeTests(), logTests(),
+		clientTestsOfChapter12(),
 		againTests())
 
 	return slices.Concat(suite.Since(10, withRootKey), suite.Between(10, 11, leftOutTests()), suite.Since(12, rest))

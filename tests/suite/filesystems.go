@@ -27,8 +27,9 @@ func noFsyncOfDirectories(t *testing.T, s *Store) {
 	s.Put(t, NewName(), NewBody(100))
 	require.NoError(t, p.Stop())
 
+	objects := filepath.Join(p.Root, "objects")
 	for _, errno := range []string{"EINVAL", "EOPNOTSUPP"} {
-		s.useStrace(t, p, "-P", filepath.Join(p.Root, "objects"), "-e", "trace=fsync", "-e", "inject=fsync:error="+errno)
+		s.useStrace(t, p, "-P", objects, "-e", "trace=fsync", "-e", "inject=fsync:error="+errno)
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		output, err := p.Cmd(ctx).CombinedOutput()

@@ -52,7 +52,8 @@ func piecesFailAtEachStep(t *testing.T, given *Store) {
 	random := rand.New(rand.NewPCG(Seed(), 0))
 
 	var uploads []failedUpload
-	for _, fault := range []pieceFault{bodyBreaks, shardsRefused, recordRefused, recordLost, recordExists, noteRefused} {
+	faults := []pieceFault{bodyBreaks, shardsRefused, recordRefused, recordLost, recordExists, noteRefused}
+	for _, fault := range faults {
 		for failed := range piecesPerUpload {
 			uploads = append(uploads, failedUpload{fault: fault, failed: failed})
 		}

@@ -142,7 +142,7 @@ func parse(args []string) (o options, err error) {
 		})
 	flags.BoolVar(&o.ranges, "ranges", false,
 		"read random ranges of large objects instead; -volume scales the time and the stored pieces")
-	flags.Func("link", "time single requests instead, or -jobs, on three machines with links of this `rate`, like 1gbit",
+	flags.Func("link", "time single requests instead, or -jobs, on three machines linked at this `rate`, like 1gbit",
 		func(s string) (err error) {
 			o.link, err = parseBitRate(s)
 			return err

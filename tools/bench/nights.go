@@ -128,7 +128,8 @@ func (b *backup) copyTo(ctx context.Context, store *target, dir string) error {
 
 	var added [nights]int64
 	for night, files := range b.files {
-		t := turn{workload: workload{name: b.Name, program: rclone}, round: night, target: store, files: files, dir: dir}
+		copying := workload{name: b.Name, program: rclone}
+		t := turn{workload: copying, round: night, target: store, files: files, dir: dir}
 		for _, t.direction = range []direction{upload, download} {
 			if _, err := t.run(ctx); err != nil {
 				return err

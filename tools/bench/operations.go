@@ -63,8 +63,7 @@ func (o options) checkOperations() error {
 		return errors.New("-operations takes no -content or -unsigned")
 	}
 
-	chapters := slices.DeleteFunc(slices.Clone(o.targets), func(name string) bool { return name == "minio" })
-	if !allOverS3(chapters) {
+	if !allOverS3(withoutMinIO(o.targets)) {
 		return errors.New("-operations takes only minio, and chapters as in s3:v12, because it leaves locked objects")
 	}
 	return nil
@@ -86,7 +85,6 @@ func (r *report) measureOperations(ctx context.Context, o options, dir string, w
 		runner := operationRunner{o: o, progress: progress}
 		for _, t := range targets {
 			runner.callers = append(runner.callers, newCaller(ctx, t, inputsFor(o.volume)))
-			r.Targets = append(r.Targets, &measured{Name: t.name, About: t.about})
 		}
 
 		for _, c := range o.operations {
@@ -97,6 +95,7 @@ func (r *report) measureOperations(ctx context.Context, o options, dir string, w
 			r.Operations = append(r.Operations, operationResult{c.name, c.input, c.kind == waiting, rounds})
 		}
 
+		r.describe(w, targets)
 		r.writeOperations(w, inputsFor(o.volume))
 		return nil
 	})
@@ -154,7 +153,6 @@ func (r operationRunner) takeTurns(ctx context.Context, c operationCase, round i
 func (r *report) writeOperations(w io.Writer, in inputs) {
 	header := []string{"operation"}
 	for _, t := range r.Targets {
-		printTo(w, "- **%s**: %s\n", t.Name, t.About)
 		header = append(header, t.Name+" ms")
 	}
 	printTo(w, "- %s\n", in)

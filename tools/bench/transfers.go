@@ -151,7 +151,8 @@ func (r *report) writeTransfers(w io.Writer, targets []*target, link bitRate) {
 	printTo(w, "\n**One request with %s**, in turns; medians of the rounds\n\n", sizeText(r.Transfers[0].Size))
 
 	var rows table
-	rows.add("request", "store", "seconds", "of the link", "× "+last.name, "rounds", "store CPU s", "CPU × "+last.name)
+	rows.add("request", "store", "seconds", "of the link", "× "+last.name, "rounds",
+		"store CPU s", "CPU × "+last.name)
 	for _, result := range r.Transfers {
 		for at, t := range targets {
 			rows.add(result.row(at, t, link)...)
