@@ -113,9 +113,13 @@ func (s *faultyStore) sendAndFail(t *testing.T, u failedUpload, random *rand.Ran
 		return
 	}
 
-	// The fault waits until the next piece reaches a data service, or the last piece for itself.
+	// The fault waits until the next piece reaches a data service. None follows the last piece, and none is sent
+	// before the first is stored.
 	failing := hash.Of(pieces[u.failed])
 	next := hash.Of(pieces[min(u.failed+1, len(pieces)-1)]).Hex()
+	if u.failed == 0 && u.fault == shardsRefused {
+		next = failing.Hex()
+	}
 	nextHasBegun := make(chan struct{})
 	noteNext := sync.OnceFunc(func() { close(nextHasBegun) })
 	awaitNext := func(r *http.Request) {

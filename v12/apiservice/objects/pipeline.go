@@ -35,7 +35,8 @@ const maxStoring = 2
 // fields last and sum.
 type pipeline struct {
 	upload  *Upload
-	planned es.Record // the record that the latest piece will get
+	first   *pendingPiece // of this body
+	planned es.Record     // the record that the latest piece will get
 
 	queue     chan *pendingPiece // for the recorder, which holds one more
 	recorder  sync.WaitGroup
@@ -100,6 +101,9 @@ func (p *pipeline) add(ctx context.Context, next piece) error {
 		return err
 	}
 	p.planned = pending.record
+	if p.first == nil {
+		p.first = pending
+	}
 
 	pending.storing.Add(1)
 	p.queue <- pending
@@ -145,8 +149,18 @@ func (p *pipeline) store(ctx context.Context, pending *pendingPiece) {
 	pending.sum = sha256.New()
 	pending.sum.Write(pending.bytes) // never fails
 	blobHash := hash.Hash(pending.sum.Sum(nil))
-
 	pending.record.Blob.Hash = blobHash
+
+	// If the data services refuse the first piece, the upload must leave no shards. A short piece
+	// needs fewer of them, and might be accepted.
+	if pending != p.first {
+		p.first.storing.Wait()
+		if p.first.err != nil {
+			pending.err = errDropped
+			return
+		}
+	}
+
 	pending.leasedUntil, pending.err = p.upload.blobs.Put(ctx, blobHash, pending.bytes)
 }
 
@@ -202,7 +216,7 @@ func (p *pipeline) record(ctx context.Context, pending *pendingPiece) error {
 	return nil
 }
 
-// errDropped is the error of a piece that was stored, but follows a failure.
+// errDropped is the error of a piece that follows a failure.
 var errDropped = errors.New("a later piece was dropped")
 
 // giveUp tells the collector about a piece that follows a failure, and so never gets a record.
