@@ -11,7 +11,10 @@ import (
 	"unicode/utf8"
 )
 
-var validName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+var (
+	validName     = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	inlineComment = regexp.MustCompile(`[ \t]#`)
+)
 
 // File is what systemd makes of a file. Its warnings and errors show no value, which may be secret.
 type File struct {
@@ -53,12 +56,15 @@ func (f *File) readLine(s *scanner) error {
 		return nil
 	}
 
-	value := s.value()
+	value, afterQuotes := s.value()
 	if !utf8.ValidString(name) || !utf8.ValidString(value) {
 		return fmt.Errorf("line %d is not UTF-8, so systemd cannot read the file", line)
 	}
 	if strings.ContainsAny(value, lineEnds) {
 		f.warn(line, "opens a quote that includes the next lines: check that it is closed")
+	}
+	if inlineComment.MatchString(afterQuotes) {
+		f.warn(line, "has a # that systemd takes as part of the value: put a comment on a line of its own")
 	}
 
 	if !validName.MatchString(name) {

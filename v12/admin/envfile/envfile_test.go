@@ -17,7 +17,8 @@ func TestValues(t *testing.T) {
 		" \tA = b \t\n":                  "b",
 		"A=old\nA=new\n":                 "new",
 		"A=x.example, y.example\n":       "x.example, y.example",
-		"A=b # not a comment\n":          "b # not a comment",
+		"A=b#c\n":                        "b#c",
+		"A='b #c'\n":                     "b #c",
 		"A=$HOME;`id`&\n":                "$HOME;`id`&",
 		"A=it's\n":                       "it's",
 		`A=' b\$ "' ` + "\r\n":           ` b\$ "`,
@@ -37,15 +38,17 @@ func TestValues(t *testing.T) {
 // TestWarnings checks that no line is lost silently, and that no warning shows a secret.
 func TestWarnings(t *testing.T) {
 	for line, want := range map[string]string{
-		"export KEY=secret":  `line 2 is ignored: systemd does not know "export"`,
-		"\uFEFFKEY=secret":   "line 2 is ignored: it begins with a byte order mark",
-		"KEY: secret":        "line 2 is ignored: write NAME=VALUE",
-		"KEY secret==":       "line 2 is ignored: write NAME=VALUE",
-		"secret":             "line 2 is ignored: write NAME=VALUE",
-		"=KEY=secret":        "line 2 is ignored: write NAME=VALUE",
-		"\u00a0KEY=secret":   "line 2 is ignored: write NAME=VALUE",
-		`# KEY=secret\`:      "line 2 ends with a backslash",
-		"B='secret\r\nKEY=c": "line 2 opens a quote",
+		"export KEY=secret":     `line 2 is ignored: systemd does not know "export"`,
+		"\uFEFFKEY=secret":      "line 2 is ignored: it begins with a byte order mark",
+		"KEY: secret":           "line 2 is ignored: write NAME=VALUE",
+		"KEY secret==":          "line 2 is ignored: write NAME=VALUE",
+		"secret":                "line 2 is ignored: write NAME=VALUE",
+		"=KEY=secret":           "line 2 is ignored: write NAME=VALUE",
+		"\u00a0KEY=secret":      "line 2 is ignored: write NAME=VALUE",
+		`# KEY=secret\`:         "line 2 ends with a backslash",
+		"B=secret # note":       "line 2 has a #",
+		"B='secret' # it's old": "line 2 has a #",
+		"B='secret\r\nKEY=c":    "line 2 opens a quote",
 	} {
 		file, err := Parse("A=b\r\n" + line + "\r\n")
 		require.NoError(t, err, "%q", line)

@@ -20,10 +20,12 @@ func (s *scanner) name() string {
 	return strings.TrimRight(first+others, blanks)
 }
 
-// value reads any number of parts in quotes, and then the rest of the line.
-func (s *scanner) value() string {
+// value reads any number of parts in quotes, and then the rest of the line. It also returns that
+// rest as it is written.
+func (s *scanner) value() (text, afterQuotes string) {
 	var value strings.Builder
 	for {
+		start := s.rest
 		s.skip(blanks)
 
 		switch {
@@ -34,7 +36,7 @@ func (s *scanner) value() string {
 			value.WriteString(s.doubleQuoted())
 		default:
 			value.WriteString(s.unquoted())
-			return value.String()
+			return value.String(), strings.TrimSuffix(start, s.rest)
 		}
 	}
 }
