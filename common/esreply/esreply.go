@@ -48,7 +48,7 @@ func check(response *http.Response) error {
 	case status == http.StatusNotFound, status == http.StatusConflict:
 		return checkRefusal(response)
 	default:
-		return nil // a failure, whoever has sent it
+		return nil // the request has failed in any case
 	}
 }
 

@@ -34,7 +34,7 @@ func timeLayouts() []string {
 // parseTime returns the moment in a text, whose zone must be an offset, UTC or GMT. An error begins
 // with the quoted text.
 func parseTime(text string) (time.Time, error) {
-	text, _, _ = strings.Cut(text, ";") // systemctl status goes on with "; 2h ago"
+	text, _, _ = strings.Cut(text, ";") // systemctl status appends "; 2h ago"
 
 	for _, zone := range []string{"Z07:00", "Z0700", "Z07", "UTC", "GMT"} {
 		if moment, ok := matchTime(text, zone); ok {
