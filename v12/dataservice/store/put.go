@@ -48,10 +48,7 @@ func (s *Store) Put(name string, content []byte) (time.Duration, error) {
 
 // putVerified is the end of Put, for a shard that is in temp.
 func (s *Store) putVerified(temp *files.Temp, name string, shard intactShard) (time.Duration, error) {
-	unlock := s.lock(name)
-	defer unlock()
-
-	_, err := s.rewrite(temp, name, shard)
+	_, err := s.write(temp, name, shard)
 	if errors.Is(err, errOtherFile) {
 		err = s.replaceIfCorrupt(temp, name, shard.encoding)
 	}
@@ -61,9 +58,12 @@ func (s *Store) putVerified(temp *files.Temp, name string, shard intactShard) (t
 	return s.leaseDuration(), nil // each commit counts as a use
 }
 
-// replaceIfCorrupt is like commitLocked, but returns ErrOtherEncoding if the old file is intact and
+// replaceIfCorrupt is like Commit, but returns ErrOtherEncoding if the old file is intact and
 // has another encoding.
 func (s *Store) replaceIfCorrupt(temp *files.Temp, name string, encoding hash.Hash) error {
+	unlock := s.lock(name)
+	defer unlock()
+
 	old, err := s.verifyStored(name)
 	if httpd.IsUnavailable(err) { // the old file cannot be read now, but it may be intact
 		return errors.Join(err, temp.Drop())

@@ -145,7 +145,7 @@ func TestPutWaitsForLock(t *testing.T) {
 	go func() { _, err := s.Put(name, []byte(raw)); done <- err }()
 	stacks := make([]byte, 1<<20)
 	require.Eventually(t, func() bool {
-		return len(done) > 0 || strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "(*Store).lock(")
+		return len(done) > 0 || strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "[sync.RWMutex.RLock")
 	}, time.Minute, time.Millisecond)
 	require.False(t, s.isIndexed(name), "Put does not wait for s.lock(name)")
 	require.NoError(t, tempWith(t, s, packed).Commit(name))

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"time"
 
 	"gostore/chapter12/rs"
@@ -18,10 +19,12 @@ import (
 // of the client's PUT should not wait for that.
 const closeDelay = 200 * time.Millisecond
 
-// errOtherFile means that a name belongs to a file that may not be the same shard.
-var errOtherFile = errors.New("another file has this name")
+var (
+	errNoFile    = errors.New("no file has this name")
+	errOtherFile = errors.New("another file has this name") // it may not be the same shard
+)
 
-// CommitForClient is like Commit, but does the same work whether or not the store has the shard.
+// CommitForClient is like Commit, but writes the shard even if the store has it.
 // The error is a 400 if temp is not intact. check is the one from Receive.
 func (s *Store) CommitForClient(temp *files.Temp, name string, check *rs.Precheck) (isNew bool, err error) {
 	shard, err := verifyTemp(temp, name, check)
@@ -29,19 +32,16 @@ func (s *Store) CommitForClient(temp *files.Temp, name string, check *rs.Prechec
 		return false, errors.Join(err, temp.Drop())
 	}
 
-	unlock := s.lock(name)
-	defer unlock()
-
-	isNew, err = s.rewrite(temp, name, shard)
+	isNew, err = s.write(temp, name, shard)
 	if errors.Is(err, errOtherFile) {
-		return s.commitLocked(temp, name)
+		return s.Commit(temp, name)
 	}
 	return isNew, err
 }
 
-// rewrite commits temp if its name is free, or belongs to a file with the same size and table.
-// Otherwise it returns errOtherFile, and leaves temp to the caller, who holds the lock of the name.
-func (s *Store) rewrite(temp *files.Temp, name string, shard intactShard) (isNew bool, err error) {
+// write commits temp if its name is free, or belongs to a file with the same size and table.
+// Otherwise it returns errOtherFile, and leaves temp to the caller.
+func (s *Store) write(temp *files.Temp, name string, shard intactShard) (isNew bool, err error) {
 	if err := s.RefuseIfUnreadable(name); err != nil {
 		return false, errors.Join(err, temp.Drop())
 	}
@@ -49,23 +49,60 @@ func (s *Store) rewrite(temp *files.Temp, name string, shard intactShard) (isNew
 		return false, errors.Join(err, temp.Drop())
 	}
 
+	err = s.rewrite(temp, name, shard)
+	if errors.Is(err, errNoFile) {
+		return true, s.writeNew(temp, name)
+	}
+	return false, err
+}
+
+// writeNew is write for a name that was free a moment ago.
+func (s *Store) writeNew(temp *files.Temp, name string) error {
+	unlock := s.lock(name)
+	defer unlock()
+
+	exists, err := s.dir.Has(name)
+	if exists || err != nil {
+		return errOtherFile
+	}
+
 	s.uses.record(name) // protects the shard from removal for a while
+	return s.publish(name, temp.CommitOrUndo)
+}
+
+// rewrite is write for a name that has a file. Otherwise it returns errNoFile.
+//
+// Equal blobs are common: all empty objects are one. So the rewrites of a name share its lock, and
+// wait for the disk together.
+func (s *Store) rewrite(temp *files.Temp, name string, shard intactShard) error {
+	nameLock := s.lockOf(name)
+	nameLock.RLock()
+	defer nameLock.RUnlock()
 
 	oldFile, size, err := s.dir.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return true, s.publish(name, temp.CommitOrUndo)
+		return errNoFile
 	}
 	if err != nil {
-		return false, errOtherFile
+		return errOtherFile
 	}
-	defer time.AfterFunc(closeDelay, func() { _ = oldFile.Close() }) // opened for reading
+	defer closeLater(oldFile)
 
 	// The checksum of the table depends on the header, so that need not be read.
 	oldTable, err := readTable(oldFile, size, shard.blob, shard.number)
 	if err != nil || oldTable.Encoding() != shard.encoding {
-		return false, errOtherFile
+		return errOtherFile
 	}
 
+	s.uses.record(name) // protects the shard from removal for a while
+
 	// Both files are complete, so even a failed commit leaves a shard. Undoing it would leave none.
-	return false, s.publish(name, temp.Commit)
+	return s.publish(name, temp.Commit)
+}
+
+// closeLater closes a file after closeDelay.
+func closeLater(file *os.File) {
+	time.AfterFunc(closeDelay, func() {
+		_ = file.Close() // opened for reading
+	})
 }

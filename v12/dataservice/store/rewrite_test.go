@@ -84,6 +84,28 @@ func TestStoredShardIsWrittenAgain(t *testing.T) {
 	})
 }
 
+// TestRewritesDoNotWaitForEachOther holds the lock like a rewrite that waits for its disk. If the next
+// one waited too, the whole store could take only one empty object for each fsync.
+func TestRewritesDoNotWaitForEachOther(t *testing.T) {
+	forEachRoute(t, func(t *testing.T, put putFunc) {
+		s := openStore(t, t.TempDir())
+		name, content := firstShard(t, "hello, world")
+		commit(t, s, name, content)
+
+		s.lockOf(name).RLock()
+		defer s.lockOf(name).RUnlock()
+
+		done := make(chan error, 1)
+		go func() { done <- put(s, name, content) }()
+		select {
+		case err := <-done:
+			require.NoError(t, err)
+		case <-time.After(time.Minute):
+			t.Fatal("the rewrite waits for the other one")
+		}
+	})
+}
+
 // TestStoredBlocksAreNotRead corrupts a block. A PUT must replace the file without noticing that,
 // because reading it would take time.
 func TestStoredBlocksAreNotRead(t *testing.T) {

@@ -52,7 +52,7 @@ type Store struct {
 	uses *uses
 
 	seed      maphash.Seed
-	nameLocks [64]sync.Mutex // the hash of a name selects its lock
+	nameLocks [64]sync.RWMutex // the hash of a name selects its lock
 }
 
 // Open returns the store in dir. It leaves the index empty: call Refresh for each partition.
@@ -314,9 +314,12 @@ func (s *Store) keyOf(name string) indexKey {
 // lock keeps other goroutines from changing the file called name, until the caller calls unlock.
 // Many names share one mutex, so the caller must not lock a second name.
 func (s *Store) lock(name string) (unlock func()) {
-	i := maphash.String(s.seed, name) % uint64(len(s.nameLocks))
-	nameLock := &s.nameLocks[i]
-
+	nameLock := s.lockOf(name)
 	nameLock.Lock()
 	return nameLock.Unlock
+}
+
+func (s *Store) lockOf(name string) *sync.RWMutex {
+	i := maphash.String(s.seed, name) % uint64(len(s.nameLocks))
+	return &s.nameLocks[i]
 }
