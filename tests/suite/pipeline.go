@@ -198,10 +198,11 @@ func (u failedUpload) checkOffset(t *testing.T) {
 
 // requireLaterPiecesGone checks that the pieces behind the failure were given up. Otherwise they would stay for a day.
 func (s *faultyStore) requireLaterPiecesGone(t *testing.T, u failedUpload) {
-	if u.fault == noteRefused {
-		return
+	first := u.failed + 1
+	if u.fault == noteRefused { // the next piece cannot be given up, but none after it may be stored
+		first = min(first+1, piecesPerUpload)
 	}
-	for _, piece := range u.pieces()[u.failed+1:] {
+	for _, piece := range u.pieces()[first:] {
 		s.RequireGone(t, piece)
 	}
 }
@@ -229,7 +230,7 @@ func (s *faultyStore) requireUncertainPiecesStay(t *testing.T, u failedUpload) {
 func uploadsStayInBudget(t *testing.T, s *Store) {
 	const limitKiB = 256 << 10
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, fmt.Sprintf("GOMEMLIMIT=%dKiB", limitKiB)) })
-	body := newSparseBody(rand.New(rand.NewPCG(Seed(), 0)))
+	body := NewBody(piecesPerUpload * MaxPiece) // cannot be compressed, so its shards fill their buffers
 
 	var uploads []Upload
 	for range longOr(200, 20) {

@@ -83,12 +83,16 @@ func newCutter(spoolDir string, permits int) *cutter {
 	}
 }
 
+// bufferLimit is the most buffers of each kind. They are outside the budget, which leaves no space
+// for more.
+const bufferLimit = 8
+
 // buffersFor returns how many buffers of each kind the cutter gets. Together they take an eighth of
 // the memory limit at most, unless that is too little for one.
 func buffersFor(memoryLimit int64) int {
 	const kinds = 2
 	fitting := int(memoryLimit / 8 / kinds / MaxPiece)
-	return max(1, fitting)
+	return min(max(1, fitting), bufferLimit)
 }
 
 // receive is a receiveFunc that uses a file only if no buffer is free.

@@ -161,6 +161,12 @@ func (p *pipeline) store(ctx context.Context, pending *pendingPiece) {
 		}
 	}
 
+	// An earlier piece may have failed while this one waited for its place in the queue.
+	if p.hasFailed.Load() {
+		pending.err = errDropped
+		return
+	}
+
 	pending.leasedUntil, pending.err = p.upload.blobs.Put(ctx, blobHash, pending.bytes)
 }
 

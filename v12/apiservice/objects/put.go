@@ -33,7 +33,7 @@ func (s *Service) Put(ctx context.Context, version es.Metadata, body io.Reader,
 		return s.putPieces(ctx, version, body, precondition)
 	}
 
-	// The buffer for a piece saves requests. But this body can be streamed, so it never waits for one.
+	// The buffer for a piece saves requests. But this body can be streamed, so it needs no spool file.
 	if version.Size <= MaxPiece {
 		added, err := s.putOnePiece(ctx, version, body, precondition, s.cutter.receiveInBuffer)
 		if !errors.Is(err, errNoBuffer) {
