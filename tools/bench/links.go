@@ -51,7 +51,7 @@ type links struct {
 }
 
 // newLinks creates the machines, and their certificate in dir. The caller closes the links.
-func newLinks(rate bitRate, dir string) (*links, error) {
+func newLinks(rate bitRate, congestion, dir string) (*links, error) {
 	machines := append(storeMachines(), clientMachine)
 	network, err := wires.New(machines...)
 	if err != nil {
@@ -59,7 +59,7 @@ func newLinks(rate bitRate, dir string) (*links, error) {
 	}
 	l := &links{wires: network, rate: rate}
 
-	if err := l.shape(machines); err != nil {
+	if err := l.shape(machines, congestion); err != nil {
 		return nil, errors.Join(err, l.close())
 	}
 	if err := l.issueCertificate(dir); err != nil {
@@ -70,12 +70,14 @@ func newLinks(rate bitRate, dir string) (*links, error) {
 
 func (l *links) close() error { return l.wires.Close() }
 
-// shape limits both ends of each link, because a queue holds back only what a device sends.
-func (l *links) shape(machines []string) error {
+// shape limits both ends of each link, because a queue holds back only what a device sends. It also
+// sets the congestion control, because the figures depend on it.
+func (l *links) shape(machines []string, congestion string) error {
 	queue := fmt.Sprintf(" root tbf rate %dbit burst 256k latency 10ms", l.rate)
+	route := "ip route change " + wires.Subnet + " dev eth0 congctl " + congestion
 
 	for _, name := range machines {
-		if err := l.wires.Run(name, "tc qdisc add dev eth0"+queue); err != nil {
+		if err := l.wires.Run(name, route, "tc qdisc add dev eth0"+queue); err != nil {
 			return err
 		}
 		if err := l.wires.Run(wires.Switch, "tc qdisc add dev "+name+queue); err != nil {

@@ -102,8 +102,9 @@ type options struct {
 	limit    time.Duration // for one pass
 	commands bool          // also measure usage and ok-to-stop
 
-	link  bitRate // or 0 for loopback
-	links *links  // run creates them; nil on loopback
+	link       bitRate // or 0 for loopback
+	congestion string  // of TCP on the links
+	links      *links  // run creates them; nil on loopback
 
 	nights string // directory to copy, or empty
 
@@ -147,6 +148,7 @@ func parse(args []string) (o options, err error) {
 			o.link, err = parseBitRate(s)
 			return err
 		})
+	flags.StringVar(&o.congestion, "congestion", "cubic", "TCP's congestion control `algorithm` for -link")
 	flags.StringVar(&o.nights, "nights", "", "copy this `directory` twice instead, and report the space on the drives")
 	flags.Func("operations", "time single operations instead: all, or a `list` of prefixes like GetObject,List,tus",
 		func(s string) (err error) {
@@ -311,7 +313,7 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 	spread(dir)
 
 	if o.link > 0 {
-		if o.links, err = newLinks(o.link, dir); err != nil {
+		if o.links, err = newLinks(o.link, o.congestion, dir); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, o.links.close()) }()

@@ -20,6 +20,9 @@ import (
 // after each machine. The other end of a port is the machine's eth0.
 const Switch = "switch"
 
+// Subnet has the addresses of all machines.
+const Subnet = "10.99.0.0/24"
+
 // Network is a switch with its machines. Its methods may be called concurrently.
 type Network struct {
 	names      []string
