@@ -96,8 +96,8 @@ func (b *Blobs) stream(ctx context.Context, blob rs.Blob, content []byte, justSt
 		return err
 	}
 
-	stripes := b.shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content), locations)
-	return b.storeBlob(ctx, blob, stripes)
+	stripes := b.shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content))
+	return b.storeBlob(ctx, blob, stripes, locations)
 }
 
 // Locate returns the data services that may already hold shards of a blob, for PutStream.
@@ -108,27 +108,29 @@ func (b *Blobs) Locate(ctx context.Context, blob rs.Blob) (placement.Locations, 
 // PutStream stores a blob of any size, which it does not lease. It calls lastCheck after the body has
 // ended, and drops the shards if that fails. Pass an error to leases.Client.NoteOrphan.
 //
-// Stripes that are already stored at locations keep their encoding (how they are compressed), so that
+// A blob that is already stored at locations keeps its encoding (how it is compressed), so that
 // the old and the new shards can be decoded together.
 func (b *Blobs) PutStream(ctx context.Context, blob rs.Blob, body *hash.Reader, locations placement.Locations,
 	lastCheck func() error) error {
-	stripes := b.shardClient.EncodeStripes(ctx, blob, body, locations)
-	return b.storeBlob(ctx, blob, checkAtEnd(stripes, lastCheck))
+	stripes := b.shardClient.EncodeStripes(ctx, blob, body)
+	return b.storeBlob(ctx, blob, checkAtEnd(stripes, lastCheck), locations)
 }
 
-// storeBlob writes each shard of a blob to its home.
+// storeBlob writes each shard of a blob to its home. Older shards may be at locations.
 //
 // It reads all stripes even if the blob is already stored, because a body returns an error if its
 // hash is wrong. Otherwise a client could send the hash of somebody else's blob and then read it.
-func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, stripes erasure.Stripes) error {
+func (b *Blobs) storeBlob(ctx context.Context, blob rs.Blob, stripes erasure.Stripes,
+	locations placement.Locations) error {
 	order, err := b.placementOrder(blob)
 	if err != nil {
 		return err
 	}
 	targets := planTargets(blob, order)
+	old := erasure.Located{Blob: blob, Locations: locations}
 
 	// The ignored result says how many shards are new.
-	stored, _, err := b.shardClient.Write(ctx, blob, stripes, targets, order, erasure.WriteQuorum(blob.Layout))
+	stored, _, err := b.shardClient.WriteOver(ctx, old, stripes, targets, order, erasure.WriteQuorum(blob.Layout))
 	if err != nil {
 		b.reportFailedWrite(ctx, err)
 		if stored.NumShards() > 0 {

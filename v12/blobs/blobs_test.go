@@ -20,6 +20,7 @@ import (
 	"gostore/chapter12/blobs/objectstream"
 	"gostore/chapter12/cluster/heartbeat"
 	"gostore/chapter12/cluster/members"
+	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/cluster/vitals"
 	databeat "gostore/chapter12/dataservice/heartbeat"
 	datalocate "gostore/chapter12/dataservice/locate"
@@ -125,5 +126,5 @@ func TestNothingIsStoredWithoutBroker(t *testing.T) {
 	c := New(locate.NewLocator(client, monitor, nil, stats.Locates(), log), monitor, nil, nil, nil)
 	_, err = c.Put(t.Context(), hash.Of(nil), nil)
 	require.Error(t, err)
-	require.Error(t, c.storeBlob(t.Context(), rs.Blob{}, nil))
+	require.Error(t, c.storeBlob(t.Context(), rs.Blob{}, nil, placement.Locations{}))
 }

@@ -85,7 +85,7 @@ func (d *Disks) storeSegment(
 
 	for stored.NumShards() < allShards {
 		targets := stored.PlanWrite(blob.Layout, order)
-		encoded := shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content), stored)
+		encoded := shardClient.EncodeStripes(ctx, blob, bytes.NewReader(content))
 
 		// The second result, the number of new shards, is not needed.
 		stored, _, err = shardClient.Write(ctx, blob, encoded, targets, order, needed)

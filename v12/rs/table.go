@@ -42,11 +42,6 @@ func (t *Table) Add(stripe *Stripe) {
 	t.entries = append(t.entries, stripe.entry)
 }
 
-// Matches reports whether an encoded stripe is the one that the table describes.
-func (t *Table) Matches(stripe *Stripe) bool {
-	return t.entries[stripe.number] == stripe.entry
-}
-
 // Stripes returns the number of stripes in the table.
 func (t *Table) Stripes() int64 { return int64(len(t.entries)) }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/rs"
 )
 
@@ -27,7 +26,7 @@ func TestBodyIsReadOneStripeAhead(t *testing.T) {
 		})
 
 		rest := content
-		for stripe, err := range client.EncodeStripes(t.Context(), blobOf(content), body, placement.Locations{}) {
+		for stripe, err := range client.EncodeStripes(t.Context(), blobOf(content), body) {
 			require.NoError(t, err)
 			synctest.Wait()
 
@@ -52,7 +51,7 @@ func TestBodyIsNotReadAfterTheEnd(t *testing.T) {
 
 		var returned atomic.Bool
 		go func() {
-			for _, err := range client.EncodeStripes(t.Context(), blob, body, placement.Locations{}) {
+			for _, err := range client.EncodeStripes(t.Context(), blob, body) {
 				assert.NoError(t, err)
 				break
 			}

@@ -52,7 +52,9 @@ type cluster struct {
 
 	mu       sync.Mutex
 	requests []request
-	uploaded [rs.Shards][]byte
+	uploaded [rs.Shards][]byte // the last upload of each shard
+	uploads  map[string][]byte // by ID
+	durable  [rs.Shards][]byte // the last upload of each shard that was committed
 }
 
 // newCluster returns a cluster for a blob of random bytes.
@@ -66,6 +68,7 @@ func newCluster(t *testing.T, size int) *cluster {
 		content: content,
 		files:   shardFiles(t, blob, content),
 		client:  newTestClient(t),
+		uploads: map[string][]byte{},
 	}
 	for service := range c.locations {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -93,6 +96,7 @@ func (c *cluster) serve(service int, w http.ResponseWriter, r *http.Request) {
 	req := request{method: r.Method, service: service, shard: shardOf(r)}
 	c.mu.Lock()
 	c.requests = append(c.requests, req)
+	number := len(c.requests)
 	c.mu.Unlock()
 
 	var status int
@@ -107,11 +111,16 @@ func (c *cluster) serve(service int, w http.ResponseWriter, r *http.Request) {
 	case req.method == get:
 		sendShard(w, r, &c.files)
 	case req.method == begin:
-		_, _ = fmt.Fprintln(w, req.shard) // the upload's ID; the writer notices if it is missing
+		_, _ = fmt.Fprintf(w, "%d-%d\n", number, req.shard) // the upload's ID; the writer notices if it is missing
 	case req.method == send:
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.uploaded[req.shard] = body
+		c.uploads[r.URL.Path] = body
+	case req.method == commit:
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.durable[req.shard] = c.uploads[r.URL.Path]
 	}
 }
 
@@ -206,7 +215,7 @@ func (c *cluster) open(ctx context.Context, t *testing.T, locations placement.Lo
 // write writes all six shards, as a PUT does.
 func (c *cluster) write(ctx context.Context, body io.Reader) (stored placement.Locations, written int, err error) {
 	order := slices.Concat(c.locations[:], c.spares)
-	stripes := c.client.EncodeStripes(ctx, c.blob, body, placement.Locations{})
+	stripes := c.client.EncodeStripes(ctx, c.blob, body)
 	return c.client.Write(ctx, c.blob, stripes, c.locations, orderOf(order), WriteQuorum(c.blob.Layout))
 }
 

@@ -55,7 +55,7 @@ func TestEncodeKeepsOneStripe(t *testing.T) {
 			return rand.Read(p[:n]) // random bytes are not compressed, so the blocks are full
 		})
 
-		stripes := client.EncodeStripes(t.Context(), blob, body, placement.Locations{})
+		stripes := client.EncodeStripes(t.Context(), blob, body)
 		done := make(chan error)
 		go func() { done <- writers.send(t.Context(), blob, stripes) }()
 		synctest.Wait()

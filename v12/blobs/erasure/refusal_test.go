@@ -57,7 +57,7 @@ func writeGreeting(t *testing.T, body io.Reader, refusing int, method string) (i
 
 	client := newTestClient(t)
 	blob := greetingBlob()
-	stripes := client.EncodeStripes(t.Context(), blob, body, placement.Locations{})
+	stripes := client.EncodeStripes(t.Context(), blob, body)
 	stored, written, err := client.Write(t.Context(), blob, stripes, to, orderOf(to[:]), WriteQuorum(wideBlob().Layout))
 
 	committed := int(commits.Load())
@@ -175,7 +175,7 @@ func TestWriteCountsDomains(t *testing.T) {
 	}
 	write := func(able []placement.Change) error {
 		client, b := newTestClient(t), greetingBlob()
-		stripes := client.EncodeStripes(t.Context(), b, strings.NewReader(greeting), placement.Locations{})
+		stripes := client.EncodeStripes(t.Context(), b, strings.NewReader(greeting))
 		_, _, err := client.Write(t.Context(), b, stripes, to, placement.NewOrder(hash.Hash{}, to, able), 5)
 		return err
 	}

@@ -33,8 +33,9 @@ func (r *Repairer) RepairFrom(ctx context.Context, blob rs.Blob, content io.Read
 	targets := nowhere.PlanWrite(blob.Layout, order)
 
 	verified := hash.NewReader(content, blob.Hash(), blob.Size())
-	stripes := r.client.EncodeStripes(ctx, blob, verified, locations)
-	_, written, err = r.client.Write(ctx, blob, stripes, targets, order, WriteQuorum(blob.Layout))
+	stripes := r.client.EncodeStripes(ctx, blob, verified)
+	old := Located{Blob: blob, Locations: locations}
+	_, written, err = r.client.WriteOver(ctx, old, stripes, targets, order, WriteQuorum(blob.Layout))
 	return written, err
 }
 

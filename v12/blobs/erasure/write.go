@@ -37,20 +37,36 @@ func nodesForQuorum(quorum int) int { return min(quorum, rs.DataShards) }
 func (c *Client) Write(ctx context.Context, blob rs.Blob, stripes Stripes, to placement.Locations,
 	order placement.Order, quorum int) (stored placement.Locations, written int, err error) {
 	writers := newShardWriters(to, order, quorum)
+	if err := writers.upload(ctx, c.dataClient, blob, stripes); err != nil {
+		return placement.Locations{}, 0, err
+	}
+	return writers.commit(ctx)
+}
 
-	// First upload the shards to temporary files.
-	writers.eachWithPermit(ctx, func(w *shardWriter) { w.begin(ctx, c.dataClient, blob, writers.targets) })
+// upload sends the shards to temporary files. Unless it fails, the caller must commit or drop them.
+func (writers *shardWriters) upload(ctx context.Context, dataClient *objectstream.Client, blob rs.Blob,
+	stripes Stripes) error {
+	writers.eachWithPermit(ctx, func(w *shardWriter) { w.begin(ctx, dataClient, blob, writers.targets) })
 	sendErr := writers.send(ctx, blob, stripes)
 	writers.eachWithPermit(ctx, func(w *shardWriter) { w.end(ctx, sendErr) })
 	if sendErr != nil {
-		return placement.Locations{}, 0, sendErr // end has dropped the uploads
+		return sendErr // end has dropped the uploads
 	}
 
-	// Commit them only if enough have arrived.
 	if err := writers.checkQuorum(); err != nil {
-		writers.eachWithPermit(ctx, func(w *shardWriter) { w.upload.Drop(ctx) })
-		return placement.Locations{}, 0, err
+		writers.drop(ctx)
+		return err
 	}
+	return nil
+}
+
+// drop removes the temporary files.
+func (writers *shardWriters) drop(ctx context.Context) {
+	writers.eachWithPermit(ctx, func(w *shardWriter) { w.upload.Drop(ctx) })
+}
+
+// commit makes the temporary files durable, and returns the results of Write.
+func (writers *shardWriters) commit(ctx context.Context) (stored placement.Locations, written int, err error) {
 	writers.eachWithPermit(ctx, func(w *shardWriter) { w.commit(ctx) })
 
 	stored, _ = writers.results() // failures matter only if checkQuorum fails
@@ -75,12 +91,12 @@ func (writers *shardWriters) send(ctx context.Context, blob rs.Blob, stripes Str
 
 	writers.eachWithPermit(ctx, func(w *shardWriter) { w.write(ctx, blob.Header(w.shard)) })
 
-	table := rs.NewTable(blob)
+	writers.table = rs.NewTable(blob)
 	for stripe, err := range stripes {
 		if err != nil {
 			return err
 		}
-		table.Add(stripe)
+		writers.table.Add(stripe)
 
 		writers.eachWithPermit(ctx, func(w *shardWriter) {
 			block, sum := stripe.Buffers(w.shard)
@@ -88,7 +104,7 @@ func (writers *shardWriters) send(ctx context.Context, blob rs.Blob, stripes Str
 		})
 	}
 
-	writers.eachWithPermit(ctx, func(w *shardWriter) { w.write(ctx, table.Trailer(w.shard)) })
+	writers.eachWithPermit(ctx, func(w *shardWriter) { w.write(ctx, writers.table.Trailer(w.shard)) })
 	return nil
 }
 
@@ -97,6 +113,7 @@ type shardWriters struct {
 	all     []*shardWriter     // including those that have failed
 	quorum  int                // how many must succeed
 	targets *placement.Targets // chooses another data service if one refuses a shard
+	table   *rs.Table          // of the stripes that were sent
 }
 
 // newShardWriters returns a writer for each shard that has a location in to. order lists the data

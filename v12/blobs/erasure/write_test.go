@@ -2,7 +2,6 @@ package erasure
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"fmt"
 	"io"
 	"log/slog"
@@ -74,7 +73,7 @@ func TestWriteSomeShards(t *testing.T) {
 	for _, test := range tests {
 		to, recorder := serveUploads(t, test.shards...)
 		body := strings.NewReader(greeting)
-		stripes := client.EncodeStripes(t.Context(), blob, body, placement.Locations{})
+		stripes := client.EncodeStripes(t.Context(), blob, body)
 
 		stored, written, err := client.Write(t.Context(), blob, stripes, to, placement.Order{}, test.quorum)
 		if test.wantWritten >= test.quorum {
@@ -90,20 +89,6 @@ func TestWriteSomeShards(t *testing.T) {
 		require.Equal(t, test.wantLast, recorder.lastMethods,
 			"not every upload ends with a commit (PUT) or a drop (DELETE)")
 	}
-}
-
-// TestEncodedKeepsStoredEncoding checks that a second PUT yields blocks that can be decoded
-// together with the stored ones, although another encoder wrote those.
-func TestEncodedKeepsStoredEncoding(t *testing.T) {
-	content := bytes.Repeat([]byte(greeting), 1000)
-	b := rs.NewBlob(int64(len(content)), sha256.Sum256(content))
-	raw := filesBy(t, b, content, (*rs.Coder).EncodeParity)
-	table := rs.NewTable(b)
-	for stripe, err := range newTestClient(t).EncodeStripes(t.Context(), b, bytes.NewReader(content), serveFiles(t, &raw)) {
-		require.NoError(t, err)
-		table.Add(stripe)
-	}
-	require.True(t, bytes.HasSuffix(raw[0], table.Trailer(0)), "another encoding")
 }
 
 // TestRepairOfOneShard checks that a repair can write a single shard, although a PUT has to write
