@@ -163,6 +163,18 @@ func TestPartialList(t *testing.T) {
 	})
 }
 
+// TestPartialSkim checks the same for the listings of S3.
+func TestPartialSkim(t *testing.T) {
+	requireNoPartialResult(t, func(client *es.Client) error {
+		if err := client.RefreshVersions(t.Context()); err != nil {
+			return err
+		}
+
+		_, _, err := client.Skim(t.Context(), "", es.Position{}, 1)
+		return err
+	})
+}
+
 // TestRequestsAreMarkedAndCounted checks that Elasticsearch gets the request ID for its logs, and
 // that only a refused request counts as an error.
 func TestRequestsAreMarkedAndCounted(t *testing.T) {

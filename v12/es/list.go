@@ -161,7 +161,12 @@ func (c *Client) searchRange(
 
 // newRangeSearch returns a search for up to limit versions that follow a position, in order.
 func (c *Client) newRangeSearch(query elastic.Query, after Position, limit int) *elastic.SearchService {
-	return c.listings.Search(c.index).
+	return c.listings.Search(c.index).SearchSource(rangeSearch(query, after, limit))
+}
+
+// rangeSearch returns the body of that search.
+func rangeSearch(query elastic.Query, after Position, limit int) *elastic.SearchSource {
+	return elastic.NewSearchSource().
 		Query(query).
 		Sort("name", ascending).
 		Sort("version", descending).
@@ -205,8 +210,16 @@ func (c *Client) versionOf(ctx context.Context, hit *elastic.SearchHit) (Metadat
 // summaryOrSource returns the JSON of a hit's version: its summary if it has one, or its document.
 func summaryOrSource(hit *elastic.SearchHit) json.RawMessage {
 	summaries, _ := hit.Fields.Strings("summary") // empty if the hit has no such field
+	if summary := decodeSummary(summaries); summary != nil {
+		return summary
+	}
+	return hit.Source
+}
+
+// decodeSummary returns the JSON in a hit's doc values for "summary", or nil if it has none.
+func decodeSummary(summaries []string) json.RawMessage {
 	if len(summaries) == 0 {
-		return hit.Source
+		return nil
 	}
 
 	// A damaged summary results in invalid JSON, which the caller notices.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net/http"
 
 	"github.com/olivere/elastic/v7"
 )
@@ -34,20 +35,22 @@ func (o Outline) hasHash(hash string) bool {
 func (c *Client) Skim(ctx context.Context, prefix string, after Position, limit int) ([]Outline, *Position, error) {
 	names := c.spanOfPrefix(ctx, prefix, after.Name)
 
-	search := c.newRangeSearch(names.query, after, limit).
+	search := rangeSearch(names.query, after, limit).
 		StoredField("_none_"). // even the ID would need the document
 		DocvalueFields("hash", "summary")
 
-	found, err := c.runSearch(ctx, search)
+	hits, err := c.searchLean(ctx, search)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	var outlines []Outline
-	for _, hit := range found.Hits.Hits {
-		hashes, _ := hit.Fields.Strings("hash") // empty if the hit has no such field
-		outline := Outline{Position: positionOf(hit), hashes: hashes, summary: summaryOrSource(hit)}
-		outlines = append(outlines, outline)
+	outlines := make([]Outline, len(hits))
+	for i, hit := range hits {
+		outlines[i] = Outline{
+			Position: hit.position(),
+			hashes:   hit.Fields.Hash,
+			summary:  decodeSummary(hit.Fields.Summary),
+		}
 	}
 
 	if len(outlines) == limit {
@@ -94,19 +97,79 @@ func (c *Client) getSources(ctx context.Context, outlines []Outline) (map[string
 	}
 
 	// A search unpacks neighboring documents together, which makes it faster than multiGet.
-	search := c.listings.Search(c.index).
+	search := elastic.NewSearchSource().
 		Query(elastic.NewIdsQuery().Ids(ids...)).
 		FetchSourceContext(withoutBlobLists()).
 		Size(len(ids))
 
-	found, err := c.runSearch(ctx, search)
+	hits, err := c.searchLean(ctx, search)
 	if err != nil {
 		return nil, err
 	}
 
 	sources := map[string]json.RawMessage{}
-	for _, hit := range found.Hits.Hits {
-		sources[hit.Id] = hit.Source
+	for _, hit := range hits {
+		sources[hit.ID] = hit.Source
 	}
 	return sources, nil
+}
+
+// leanHit has the parts of a hit that Skim and Fetch need. Decoding an elastic.SearchHit takes
+// nearly three times as long, and about as long as the search itself.
+type leanHit struct {
+	ID     string             `json:"_id"`
+	Source json.RawMessage    `json:"_source"`
+	Sort   [2]json.RawMessage `json:"sort"`
+	Fields struct {
+		Hash    []string `json:"hash"`
+		Summary []string `json:"summary"`
+	} `json:"fields"`
+}
+
+// position is like positionOf.
+func (h leanHit) position() Position {
+	// A value of another type stays the zero value.
+	var position Position
+	_ = json.Unmarshal(h.Sort[0], &position.Name)
+	_ = json.Unmarshal(h.Sort[1], &position.Version)
+	return position
+}
+
+// searchLean is like runSearch, for the index of the versions.
+func (c *Client) searchLean(ctx context.Context, search *elastic.SearchSource) ([]leanHit, error) {
+	// If Elasticsearch was down when the service started, StoreID creates or checks the index now.
+	if _, err := c.StoreID(ctx); err != nil {
+		return nil, err
+	}
+	body, err := search.TrackTotalHits(false).Source()
+	if err != nil {
+		return nil, err
+	}
+
+	path := "/" + c.index + "/_search?allow_partial_search_results=false"
+	request := elastic.PerformRequestOptions{Method: http.MethodPost, Path: path, Body: body}
+	response, err := retryRead(ctx, func(ctx context.Context) (*elastic.Response, error) {
+		return c.listings.PerformRequest(ctx, request)
+	})
+	if err != nil {
+		return nil, convertError("search", err)
+	}
+	return decodeLeanHits(response.Body)
+}
+
+// decodeLeanHits returns the hits in the response to a search. An incomplete result is an error.
+func decodeLeanHits(response []byte) ([]leanHit, error) {
+	var found struct {
+		TimedOut bool                      `json:"timed_out"`
+		Shards   *elastic.ShardsInfo       `json:"_shards"`
+		Hits     *struct{ Hits []leanHit } `json:"hits"`
+	}
+	if err := json.Unmarshal(response, &found); err != nil {
+		return nil, convertError("search", err)
+	}
+
+	if found.TimedOut || anyFailed(found.Shards) || found.Hits == nil {
+		return nil, errPartial
+	}
+	return found.Hits.Hits, nil
 }
