@@ -191,8 +191,13 @@ func (s *Store) Change(ctx context.Context, edit func(map[string]Bucket) error) 
 		if errors.Is(err, es.ErrConflict) {
 			continue
 		}
-		s.invalidateCache() // also after an error: perhaps only the response was lost
-		return err
+		if err != nil {
+			s.replaceCache(current) // perhaps only the response was lost, so the next read must ask
+			return err
+		}
+
+		s.replaceCache(snapshot{buckets: all, document: &document})
+		return nil
 	}
 }
 
@@ -230,10 +235,13 @@ func (s *Store) Keep(ctx context.Context, name string, bucket Bucket) (Bucket, e
 // errDeleted ends a change whose bucket is gone, so that it writes nothing.
 var errDeleted = errors.New("the bucket has been deleted")
 
-// invalidateCache marks the cache as outdated, and also the reads that are still running.
-func (s *Store) invalidateCache() {
+// replaceCache stores the last state that a change knows, which saves loading the document again. It
+// marks that state as outdated, and also the reads that are still running. So no request uses it
+// before a read has confirmed it.
+func (s *Store) replaceCache(known snapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	s.cache = known
 	s.changedAt = time.Now()
 }

@@ -3,7 +3,9 @@ package buckets
 import (
 	"errors"
 	"log/slog"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/common/metrics"
+	"gostore/tools/gate"
 	"gostore/tools/stack/elastic"
 )
 
@@ -111,6 +114,36 @@ func TestChangeLosesNothing(t *testing.T) {
 	all, err := store.All(t.Context())
 	require.NoError(t, err)
 	assert.Len(t, all, 2)
+}
+
+// TestOwnChangeIsNotLoaded checks that a store does not fetch the document that it has just written,
+// but still notices a later change by another.
+func TestOwnChangeIsNotLoaded(t *testing.T) {
+	indexURL := startIndex(t)
+	proxyURL, setFault := gate.HTTP(t, indexURL)
+	store := newStore(t, proxyURL)
+	setOwner(t, store, "photos", "alice")
+
+	var loads atomic.Int64
+	setFault(func(r *http.Request, _ string) (int, string) {
+		if strings.HasSuffix(r.URL.RequestURI(), "/_doc/"+DocumentID) {
+			loads.Add(1)
+		}
+		return 0, ""
+	})
+
+	setOwner(t, store, "photos", "bob")
+	bucket, err := store.Current(t.Context(), "photos")
+	require.NoError(t, err)
+	assert.Equal(t, "bob", bucket.Owner)
+	assert.Zero(t, loads.Load())
+
+	setOwner(t, store, "photos", "carol")
+	setOwner(t, newStore(t, indexURL), "photos", "dave")
+	bucket, err = store.Cached(t.Context(), "photos")
+	require.NoError(t, err)
+	assert.Equal(t, "dave", bucket.Owner)
+	assert.EqualValues(t, 1, loads.Load())
 }
 
 // TestCheckName checks that no name reaches into another bucket, or looks like a pattern of rights.
