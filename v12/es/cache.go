@@ -105,9 +105,9 @@ func (c *Client) getFirstDocuments(ctx context.Context, name string) ([]*elastic
 	return c.multiGet(ctx, items)
 }
 
-// addFirst creates version 1 without a read, because most PUTs have a new name. It returns
+// AddFirst creates version 1 without a read, because most PUTs have a new name. It returns
 // ErrExists if the name is not new.
-func (c *Client) addFirst(ctx context.Context, metadata Metadata) error {
+func (c *Client) AddFirst(ctx context.Context, metadata Metadata) error {
 	if c.highestNumbers.Contains(metadata.Name) {
 		return ErrExists
 	}

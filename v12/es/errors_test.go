@@ -110,7 +110,7 @@ func TestAddAfterErrors(t *testing.T) {
 
 	setFault(failing("", "/y_1"))
 	_, err := client.Add(t.Context(), es.Metadata{Name: "y"})
-	require.True(t, httpd.IsUnavailable(err), "Add returns %v instead of the error of addFirst", err)
+	require.True(t, httpd.IsUnavailable(err), "Add returns %v instead of the error of AddFirst", err)
 
 	setFault(failing("", "/_mget"))
 	_, err = client.Add(t.Context(), es.Metadata{Name: "x"})

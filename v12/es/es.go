@@ -29,7 +29,7 @@ func (c *Client) Add(ctx context.Context, metadata Metadata) (int64, error) {
 	ctx, cancel := WithAddTimeout(ctx)
 	defer cancel()
 
-	if err := c.addFirst(ctx, metadata); !errors.Is(err, ErrExists) {
+	if err := c.AddFirst(ctx, metadata); !errors.Is(err, ErrExists) {
 		return 1, err // success, or a real error
 	}
 

@@ -57,7 +57,7 @@ func (c *Client) AddDated(ctx context.Context, metadata Metadata) (int64, error)
 	defer cancel()
 
 	metadata.Date(Metadata{}, time.Now())
-	if err := c.addFirst(ctx, metadata); !errors.Is(err, ErrExists) {
+	if err := c.AddFirst(ctx, metadata); !errors.Is(err, ErrExists) {
 		return 1, err // success, or a real error
 	}
 

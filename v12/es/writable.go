@@ -28,7 +28,7 @@ func (c *Client) CheckWritable(ctx context.Context, name string) error {
 // probeNextVersion takes the steps of Add, but ends with a probe. It uses the ID of the next
 // version, because only one shard (a part) of the index may be unavailable.
 func (c *Client) probeNextVersion(ctx context.Context, name string) error {
-	// Even a probe would create a missing index: see addFirst.
+	// Even a probe would create a missing index: see AddFirst.
 	if err := c.RecentlyReady(ctx); err != nil {
 		return err
 	}

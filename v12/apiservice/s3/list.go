@@ -26,6 +26,7 @@ type listing struct {
 	limit       int
 	encoded     bool // keys are percent-encoded, because XML does not allow all characters
 	onlyCurrent bool // skip old versions, and objects whose newest version is a delete marker
+	onlyOpen    bool // skip multipart uploads that have ended
 }
 
 // parseListing reads the query. limitName is the parameter with the size of a page.
@@ -94,6 +95,7 @@ func (l listing) selection() buckets.Selection {
 		Prefix:      l.bucket + "/" + l.prefix,
 		Count:       l.limit + 1, // one more shows whether this is the last page
 		OnlyCurrent: l.onlyCurrent,
+		OnlyOpen:    l.onlyOpen,
 		FolderOf: func(name string) string {
 			if folder := l.folderOfName(name); folder != "" {
 				return l.bucket + "/" + folder

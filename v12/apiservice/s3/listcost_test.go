@@ -2,8 +2,10 @@ package s3
 
 import (
 	"encoding/json"
+	"encoding/xml"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -125,4 +127,72 @@ func TestListingReadsLittleOfWhatItSkips(t *testing.T) {
 	require.Len(t, items, 4)
 	require.EqualValues(t, 4, cost.documents.Load())
 	require.Less(t, cost.outlines.Load(), int64(maxKeys+5*buckets.PageSize))
+}
+
+// TestListingFetchesNoEndedUploads checks that the uploads since the last sweep cost no documents,
+// and that skipping them hides no open upload, whichever version a page ends with.
+func TestListingFetchesNoEndedUploads(t *testing.T) {
+	proxyURL, setFault := gate.HTTP(t, startIndex(t))
+	store := newTestStoreAt(t, proxyURL)
+	bucket := store.newBucket("photos", buckets.Bucket{}, "")
+	uploads := buckets.UploadsOf(bucket, store.settingsOf(bucket))
+
+	for _, key := range strings.Fields("a b/1 b/2 c/1 d") {
+		store.addVersions(uploads+"/"+key+buckets.IDSeparator+"1", "null-marker hiding")
+		store.addVersions(uploads+"/"+key+buckets.IDSeparator+"3", "null-marker hiding hiding")
+	}
+	for _, key := range strings.Fields("a b/2 d") {
+		store.addVersions(uploads+"/"+key+buckets.IDSeparator+"2", "null-marker")
+	}
+
+	for _, test := range []struct {
+		query     string
+		want      string
+		documents int
+	}{
+		{"", "a b/2 d", 3},
+		{"&delimiter=/", "a d b/", 3},
+		{"&max-uploads=1", "a", 2},
+		{"&max-uploads=2", "a b/2", 3},
+		{"&key-marker=a&upload-id-marker=1", "a b/2 d", 3},
+		{"&prefix=c", "", 0},
+	} {
+		var cost listCost
+		setFault(cost.count)
+
+		require.Equal(t, allowed, store.send("reader", "GET /"+bucket+"?uploads"+test.query))
+		var result struct {
+			Keys    []string `xml:"Upload>Key"`
+			Folders []string `xml:"CommonPrefixes>Prefix"`
+		}
+		require.NoError(t, xml.Unmarshal(store.response.Body.Bytes(), &result))
+
+		listed := slices.Concat(result.Keys, result.Folders)
+		assert.Equal(t, test.want, strings.Join(listed, " "), test.query)
+		assert.EqualValues(t, test.documents, cost.documents.Load(), test.query)
+	}
+}
+
+// TestRepeatedWriteAddsNoSecondVersion lets Elasticsearch repeat the write of a new upload, and
+// reads it back from a replica that lacks it. A second version would look like the upload's end, so
+// the client would get an upload that no list shows.
+func TestRepeatedWriteAddsNoSecondVersion(t *testing.T) {
+	proxyURL, setFault := gate.HTTP(t, startIndex(t))
+	store := newTestStoreAt(t, proxyURL)
+	bucket := store.newBucket("photos", buckets.Bucket{}, "")
+
+	setFault(func(r *http.Request, _ string) (int, string) {
+		switch {
+		case !strings.Contains(r.URL.Path, "/_doc/~uploads/"):
+			return 0, ""
+		case r.Method == http.MethodPut:
+			return gate.Twice, ""
+		}
+		return http.StatusNotFound, `{"found":false}`
+	})
+	assert.Equal(t, "ServiceUnavailable", store.send("writer", "POST /"+bucket+"/cat?uploads"))
+
+	setFault(nil)
+	require.Equal(t, allowed, store.send("reader", "GET /"+bucket+"?uploads"))
+	assert.Equal(t, 1, strings.Count(store.response.Body.String(), "<Upload>"))
 }

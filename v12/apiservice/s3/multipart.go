@@ -86,7 +86,7 @@ func (s *Service) createUpload(w http.ResponseWriter, r *request) error {
 	upload.Name = r.uploadName(id)
 	upload.Headers[buckets.VersionHeader] = buckets.NullID
 	upload.Headers[buckets.MarkerHeader] = "true" // lists skip other versions without content
-	if _, err := s.Metadata.Add(r.Context(), upload); err != nil {
+	if err := s.buckets.BeginUpload(r.Context(), upload); err != nil {
 		return err
 	}
 
@@ -390,6 +390,7 @@ func (s *Service) listUploads(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	listing.bucket = buckets.UploadsOf(r.bucket, r.settings) // uploads are objects in a hidden bucket
+	listing.onlyOpen = true
 
 	keyMarker := r.query.Get("key-marker")
 	idMarker := r.query.Get("upload-id-marker")

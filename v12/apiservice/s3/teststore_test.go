@@ -244,6 +244,10 @@ func versionOfKind(kind string) es.Metadata {
 	case "marker":
 		headers[buckets.MarkerHeader] = "true"
 		return es.Metadata{Headers: headers}
+	case "null-marker":
+		headers[buckets.MarkerHeader] = "true"
+		headers[buckets.VersionHeader] = buckets.NullID
+		return es.Metadata{Headers: headers}
 	case "hiding":
 		headers[buckets.VersionHeader] = buckets.NullID
 		return es.Metadata{Headers: headers}

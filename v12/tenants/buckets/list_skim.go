@@ -28,6 +28,10 @@ type Selection struct {
 	Count       int  // how many entries the caller expects to read; it may read more
 	OnlyCurrent bool // it needs no old versions, and no deleted keys
 
+	// OnlyOpen is for multipart uploads. It needs none that have ended, which are those with a later
+	// version than the first.
+	OnlyOpen bool
+
 	// FolderOf returns the start of a name if that is a folder, and otherwise "". One entry is enough
 	// for each folder. If FolderOf is nil, there are no folders.
 	FolderOf func(name string) string
@@ -38,6 +42,16 @@ func (sel Selection) folderOf(name string) string {
 		return ""
 	}
 	return sel.FolderOf(name)
+}
+
+// skipsName reports whether an outline shows that neither it nor an older version is needed.
+func (sel Selection) skipsName(outline es.Outline) bool {
+	if !outline.IsDeletion() {
+		return false
+	}
+
+	hasEnded := outline.Version > 1
+	return sel.OnlyCurrent || (sel.OnlyOpen && hasEnded)
 }
 
 // Select is like Versions, but leaves out most of the versions that the selection does not need.
@@ -144,11 +158,13 @@ func (sel Selection) choose(outlines []es.Outline, after es.Position, limit int)
 		chosen.examined++
 		chosen.end = outline.Position
 
+		nextName := es.Position{Name: outline.Name + "\x00", Version: beforeNewest}
+		if sel.skipsName(outline) {
+			chosen.end = nextName
+			continue
+		}
 		if sel.OnlyCurrent {
-			chosen.end = es.Position{Name: outline.Name + "\x00", Version: beforeNewest}
-			if outline.IsDeletion() {
-				continue
-			}
+			chosen.end = nextName
 		}
 		chosen.outlines = append(chosen.outlines, outline)
 

@@ -2,10 +2,12 @@ package buckets
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
 	"gostore/chapter12/es"
+	"gostore/common/httpd"
 )
 
 // A multipart upload is stored as ordinary objects, outside all buckets:
@@ -84,6 +86,16 @@ func (s *Store) Parts(ctx context.Context, id string, numbers []int) (map[int]es
 		}
 	}
 	return parts, nil
+}
+
+// BeginUpload stores an upload, whose name must be new, as version 1. Listings rely on that number:
+// they take any later version for the end of the upload, without reading it.
+func (s *Store) BeginUpload(ctx context.Context, upload es.Metadata) error {
+	err := s.Metadata.AddFirst(ctx, upload)
+	if errors.Is(err, es.ErrExists) { // our own write was repeated, and a replica does not have it yet
+		return httpd.Unavailable("the upload could not be confirmed: try again")
+	}
+	return err
 }
 
 // EndUpload ends the upload with this name, by adding a version without content, which replaces the
