@@ -33,7 +33,7 @@ const (
 
 func allOperations() []operationCase {
 	return slices.Concat(bucketCases(), settingCases(), contentCases(), objectCases(), deletionCases(),
-		listingCases(), multipartCases(), nativeCases(), tusCases(), adminCases())
+		listingCases(), multipartCases(), nativeCases(), tusCases(), adminCases(), indexCases())
 }
 
 // parseOperations returns the cases whose names begin with one of a list of prefixes.
@@ -84,7 +84,11 @@ func (r *report) measureOperations(ctx context.Context, o options, dir string, w
 	return withTargets(ctx, o, dir, o.targets, func(progress *progress, targets []*target) error {
 		runner := operationRunner{o: o, progress: progress}
 		for _, t := range targets {
-			runner.callers = append(runner.callers, newCaller(ctx, t, inputsFor(o.volume)))
+			c := newCaller(ctx, t, inputsFor(o.volume))
+			if err := runner.warmUpIndex(c); err != nil {
+				return fmt.Errorf("warm-up of %s: %w", t.name, err)
+			}
+			runner.callers = append(runner.callers, c)
 		}
 
 		for _, c := range o.operations {

@@ -20,6 +20,7 @@ type call struct {
 	headers      []string // names and values, alternating
 	body         body
 	isNative     bool
+	isIndex      bool // goes to Elasticsearch, with a path below the index
 
 	status  int    // 0 stands for any success
 	text    string // occurs count times in the response's headers and body
@@ -32,6 +33,12 @@ func s3Call(method, path string) call { return call{method: method, path: path} 
 
 // nativeCall returns a call to the native API or to tus.
 func nativeCall(method, path string) call { return call{method: method, path: path, isNative: true} }
+
+// indexCall returns a call to the index of a chapter. body is JSON, or empty.
+func indexCall(method, path, body string) call {
+	c := call{method: method, path: path, isIndex: true, body: bodyOf([]byte(body))}
+	return c.with("Content-Type", "application/json")
+}
 
 func (c call) with(name, value string) call {
 	c.headers = append([]string{name, value}, c.headers...)
@@ -207,6 +214,9 @@ func (c *caller) newRequest(ctx context.Context, call call) (*http.Request, erro
 	if call.isNative {
 		server = c.target.api.URL()
 	}
+	if call.isIndex {
+		server = c.target.metadata
+	}
 
 	request, err := http.NewRequestWithContext(ctx, call.method, server+"/"+call.path, bytes.NewReader(call.body.bytes))
 	if err != nil {
@@ -220,7 +230,7 @@ func (c *caller) newRequest(ctx context.Context, call call) (*http.Request, erro
 	}
 
 	isForm := strings.HasPrefix(request.Header.Get("Content-Type"), "multipart/form-data")
-	if call.isNative || isForm {
+	if call.isNative || call.isIndex || isForm {
 		return request, nil
 	}
 

@@ -7,12 +7,14 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/ci"
+	"gostore/tools/cluster"
 )
 
 // TestOperations fails if chapter 12 no longer responds to a case as the benchmark expects.
@@ -55,11 +57,7 @@ func TestAllS3OperationsAreTimed(t *testing.T) {
 func TestWrongResponseFailsRun(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer server.Close()
-
-	endpoint := &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}
-	core, err := newS3Core(endpoint, credentials.NewStaticV4("key", "secret", ""), options{})
-	require.NoError(t, err)
-	lazy := &target{name: "lazy", client: &s3Client{core: core, bucket: "bucket"}}
+	lazy := targetAt(t, server)
 
 	for operation, want := range map[string]string{
 		"PutObject":    `"Content-Length: 3000\r" occurs 0 times`,
@@ -75,6 +73,39 @@ func TestWrongResponseFailsRun(t *testing.T) {
 		_, err := runner.runRounds(t.Context(), o.operations[at])
 		require.ErrorContains(t, err, want, operation)
 	}
+}
+
+// TestWarmUpAddsMissingRefreshes fails if a new Elasticsearch is timed cold, or if a warm one delays
+// every run.
+func TestWarmUpAddsMissingRefreshes(t *testing.T) {
+	for done, want := range map[int]int64{warmRefreshes - 3: 3, warmRefreshes + 1: 0} {
+		var listings atomic.Int64
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Has("list-type") {
+				listings.Add(1)
+				printTo(w, "<Contents>")
+				return
+			}
+			printTo(w, `{"nodes": {"a": {"indices": {"refresh": {"total": %d}}}}}`, done)
+		}))
+		t.Cleanup(server.Close)
+
+		chapter := targetAt(t, server)
+		chapter.api = &cluster.Process{}
+		chapter.metadata = server.URL + "/metadata"
+
+		runner := operationRunner{o: options{volume: defaultVolume}, progress: &progress{}}
+		require.NoError(t, runner.warmUpIndex(newCaller(t.Context(), chapter, inputs{})))
+		require.Equal(t, want, listings.Load())
+	}
+}
+
+// targetAt returns a target whose S3 API is a test server.
+func targetAt(t *testing.T, server *httptest.Server) *target {
+	endpoint := &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}
+	core, err := newS3Core(endpoint, credentials.NewStaticV4("key", "secret", ""), options{})
+	require.NoError(t, err)
+	return &target{name: "fake", client: &s3Client{core: core, bucket: "bucket"}}
 }
 
 func TestSelectOperations(t *testing.T) {
