@@ -116,6 +116,8 @@ type operationRunner struct {
 func (r operationRunner) runRounds(ctx context.Context, c operationCase) (roundTimings, error) {
 	var rounds roundTimings
 	for round := range r.o.rounds + 1 {
+		r.awaitCompiler(ctx)
+
 		timings, err := r.takeTurns(ctx, c, round)
 		if err != nil {
 			return nil, err

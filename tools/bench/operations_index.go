@@ -1,10 +1,12 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"path"
+	"time"
 )
 
 // The cheapest searches that return the names from %q up to %q in order, with or without documents.
@@ -21,6 +23,7 @@ const (
 func indexCases() []operationCase {
 	const name = "Elasticsearch"
 	refresh := indexCall("POST", "_refresh", "")
+	overwrite := indexCall("PUT", "_doc/bench", "{}") // as a change of the buckets does
 
 	search := func(c *caller, query string, hits int) {
 		folder := c.fullBucket() + "/"
@@ -32,10 +35,14 @@ func indexCases() []operationCase {
 
 	return []operationCase{
 		{name, "read by ID", ownOnly, func(c *caller) { c.time(indexCall("GET", "_doc/buckets?_source=false", "")) }},
-		{name, "write", ownOnly, func(c *caller) { c.time(indexCall("PUT", "_doc/bench", "{}")) }},
+		{name, "write", ownOnly, func(c *caller) { c.time(overwrite) }},
 		{name, "refresh", ownOnly, func(c *caller) { c.time(refresh) }},
 		{name, "refresh after a write", ownOnly, func(c *caller) {
 			c.newObject(smallSize)
+			c.time(refresh)
+		}},
+		{name, "refresh after overwriting", ownOnly, func(c *caller) {
+			c.do(overwrite)
 			c.time(refresh)
 		}},
 		{name, "search for one document", ownOnly, func(c *caller) { search(c, documentSearch, 1) }},
@@ -67,6 +74,33 @@ func (r operationRunner) warmUpIndex(c *caller) error {
 		c.do(s3Call("GET", c.bucket("warm-up")+"?list-type=2&prefix="+key).want("<Contents>"))
 	}
 	return c.err
+}
+
+// awaitCompiler returns when Java's compiler is idle. New kinds of requests make it work again, and
+// meanwhile it takes a core from whichever store has its turn.
+func (r operationRunner) awaitCompiler(ctx context.Context) {
+	const interval = 30 * time.Millisecond // Linux counts CPU time in steps of 10 ms
+
+	var before float64
+	for ctx.Err() == nil {
+		used := r.compilerTime()
+		if used <= before {
+			return
+		}
+
+		before = used
+		time.Sleep(interval)
+	}
+}
+
+// compilerTime returns the CPU seconds of Java's compiler in all servers that are visible.
+func (r operationRunner) compilerTime() (seconds float64) {
+	for _, c := range r.callers {
+		for _, server := range c.target.servers {
+			seconds += compilerSeconds(server.pid())
+		}
+	}
+	return seconds
 }
 
 // countRefreshes returns how often the target's node has refreshed any index since its start.
