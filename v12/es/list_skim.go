@@ -19,11 +19,24 @@ type Outline struct {
 
 	hashes  []string        // exactly one, unless the document is damaged
 	summary json.RawMessage // empty unless the version has pieces
+	isBare  bool            // see Bare
 }
 
 // IsDeletion reports whether the version is known to delete its object.
 func (o Outline) IsDeletion() bool {
 	return o.Version > 0 && o.hasHash("")
+}
+
+// HasContent reports whether the version is known to store an object.
+func (o Outline) HasContent() bool {
+	return o.Version > 0 && len(o.hashes) == 1 && o.hashes[0] != ""
+}
+
+// Bare returns an outline whose document Fetch does not read. The version then has only its name,
+// its number and its hash. HasContent must be true.
+func (o Outline) Bare() Outline {
+	o.isBare = true
+	return o
 }
 
 func (o Outline) hasHash(hash string) bool {
@@ -69,26 +82,39 @@ func (c *Client) Fetch(ctx context.Context, outlines []Outline) ([]Listed, error
 
 	var page []Listed
 	for _, outline := range outlines {
-		id := versionID(outline.Name, outline.Version)
-		source := outline.summary
-		if len(source) == 0 {
-			source = sources[id]
-		}
-
-		version, err := decodeVersion(id, source)
-		if err != nil || version.Removed || !outline.hasHash(version.Hash) {
-			return nil, ErrMismatch
+		version, err := outline.complete(sources)
+		if err != nil {
+			return nil, err
 		}
 		page = append(page, Listed{Metadata: version})
 	}
 	return page, nil
 }
 
-// getSources reads the documents of the outlines that have no summary, and returns them by ID.
+// complete returns the outline's version, or ErrMismatch. sources is the result of getSources.
+func (o Outline) complete(sources map[string]json.RawMessage) (Metadata, error) {
+	if o.isBare {
+		return Metadata{Name: o.Name, Version: o.Version, Hash: o.hashes[0]}, nil
+	}
+
+	id := versionID(o.Name, o.Version)
+	source := o.summary
+	if len(source) == 0 {
+		source = sources[id]
+	}
+
+	version, err := decodeVersion(id, source)
+	if err != nil || version.Removed || !o.hasHash(version.Hash) {
+		return Metadata{}, ErrMismatch
+	}
+	return version, nil
+}
+
+// getSources reads the documents of the outlines that need one, and returns them by ID.
 func (c *Client) getSources(ctx context.Context, outlines []Outline) (map[string]json.RawMessage, error) {
 	var ids []string
 	for _, outline := range outlines {
-		if len(outline.summary) == 0 {
+		if len(outline.summary) == 0 && !outline.isBare {
 			ids = append(ids, versionID(outline.Name, outline.Version))
 		}
 	}

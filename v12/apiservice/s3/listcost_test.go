@@ -70,8 +70,8 @@ func (c *listCost) count(_ *http.Request, body string) (int, string) {
 	return 0, ""
 }
 
-// TestListingFetchesWhatItReturns checks that a page costs one document for each item, and one that
-// shows whether there are more.
+// TestListingFetchesWhatItReturns checks that a page costs one document for each key, and one that
+// shows whether there are more. A folder costs one only if it begins with a delete marker.
 func TestListingFetchesWhatItReturns(t *testing.T) {
 	indexURL := startIndex(t)
 	proxyURL, setFault := gate.HTTP(t, indexURL)
@@ -88,11 +88,11 @@ func TestListingFetchesWhatItReturns(t *testing.T) {
 	}{
 		{listing{bucket: "photos", limit: maxKeys, onlyCurrent: true}, 1000, 1001},
 		{listing{bucket: "photos", limit: 1, onlyCurrent: true}, 1, 2},
-		{listing{bucket: "photos", delimiter: "/", limit: maxKeys, onlyCurrent: true}, 30, 30},
-		{listing{bucket: "photos", delimiter: "/", limit: maxKeys}, 30, 30},
+		{listing{bucket: "photos", delimiter: "/", limit: maxKeys, onlyCurrent: true}, 30, 0},
+		{listing{bucket: "photos", delimiter: "/", limit: maxKeys}, 30, 0},
 		{listing{bucket: "backups", limit: maxKeys, onlyCurrent: true}, 3, 3},
 		{listing{bucket: "backups", limit: 1, onlyCurrent: true}, 1, 2},
-		{listing{bucket: "backups", delimiter: "/", limit: maxKeys, onlyCurrent: true}, 3, 3},
+		{listing{bucket: "backups", delimiter: "/", limit: maxKeys, onlyCurrent: true}, 3, 2},
 		{listing{bucket: "backups", delimiter: "/", limit: maxKeys}, 12, 12},
 		{listing{bucket: "backups", limit: 1}, 1, 2},
 		{listing{bucket: "unswept", delimiter: "/", limit: maxKeys, onlyCurrent: true}, 1, 1},
@@ -125,7 +125,7 @@ func TestListingReadsLittleOfWhatItSkips(t *testing.T) {
 	items, _, err := store.listPage(t.Context(), query, es.Position{})
 	require.NoError(t, err)
 	require.Len(t, items, 4)
-	require.EqualValues(t, 4, cost.documents.Load())
+	require.EqualValues(t, 1, cost.documents.Load())
 	require.Less(t, cost.outlines.Load(), int64(maxKeys+5*buckets.PageSize))
 }
 

@@ -150,16 +150,19 @@ func TestListingBesideSweep(t *testing.T) {
 }
 
 // TestListingOfOddDocuments puts an odd document over an intact version, as the only key of its
-// folder. A listing must not take damage for a deletion.
+// folder. A listing must not take damage for a deletion: it fails, or shows the folder.
 func TestListingOfOddDocuments(t *testing.T) {
-	for fields, wantErr := range map[string]error{
-		`"version":2`:                         nil, // without a hash, it deletes the object
-		`"version":2,"hash":null`:             nil,
-		`"version":2,"size":"4"`:              es.ErrDamaged,
-		`"version":2,"hash":"any","size":"4"`: es.ErrDamaged,
-		`"version":2,"hash":["","any"]`:       es.ErrDamaged,
-		`"version":2,"hash":7`:                es.ErrDamaged,
-		`"version":3,"hash":"any"`:            es.ErrDamaged,
+	for fields, want := range map[string]struct {
+		err         error
+		showsFolder bool // a list of folders does not read the document
+	}{
+		`"version":2`:                         {nil, false}, // without a hash, it deletes the object
+		`"version":2,"hash":null`:             {nil, false},
+		`"version":2,"size":"4"`:              {es.ErrDamaged, false},
+		`"version":2,"hash":"any","size":"4"`: {es.ErrDamaged, true},
+		`"version":2,"hash":["","any"]`:       {es.ErrDamaged, false},
+		`"version":2,"hash":7`:                {es.ErrDamaged, true},
+		`"version":3,"hash":"any"`:            {es.ErrDamaged, true},
 	} {
 		indexURL := startIndex(t)
 		store := newTestStoreAt(t, indexURL)
@@ -169,7 +172,13 @@ func TestListingOfOddDocuments(t *testing.T) {
 		for _, delimiter := range []string{"", "/"} {
 			l := listing{bucket: "b", delimiter: delimiter, limit: 1, onlyCurrent: true}
 			items, _, err := store.listPage(t.Context(), l, es.Position{})
-			assert.ErrorIs(t, err, wantErr, fields)
+			if delimiter != "" && want.showsFolder {
+				assert.NoError(t, err, fields)
+				assert.Equal(t, []listedFolder{{Prefix: "a/"}}, l.foldersIn(items), fields)
+				continue
+			}
+
+			assert.ErrorIs(t, err, want.err, fields)
 			assert.Empty(t, items, fields)
 		}
 	}

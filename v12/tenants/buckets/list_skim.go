@@ -33,7 +33,8 @@ type Selection struct {
 	OnlyOpen bool
 
 	// FolderOf returns the start of a name if that is a folder, and otherwise "". One entry is enough
-	// for each folder. If FolderOf is nil, there are no folders.
+	// for each folder, and it may have only its name, number and hash. If FolderOf is nil, there are
+	// no folders.
 	FolderOf func(name string) string
 }
 
@@ -166,12 +167,15 @@ func (sel Selection) choose(outlines []es.Outline, after es.Position, limit int)
 		if sel.OnlyCurrent {
 			chosen.end = nextName
 		}
-		chosen.outlines = append(chosen.outlines, outline)
 
 		// An older version cannot stand for its folder, because it may have been replaced.
 		if folder := sel.folderOf(outline.Name); folder != "" && isNewest {
 			chosen.end = es.Position{Name: es.Following(folder), Version: beforeNewest}
+			if outline.HasContent() {
+				outline = outline.Bare() // clients see it, and that is all that the folder needs
+			}
 		}
+		chosen.outlines = append(chosen.outlines, outline)
 	}
 	return chosen
 }
