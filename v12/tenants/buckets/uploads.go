@@ -91,6 +91,9 @@ func (s *Store) Parts(ctx context.Context, id string, numbers []int) (map[int]es
 // BeginUpload stores an upload, whose name must be new, as version 1. Listings rely on that number:
 // they take any later version for the end of the upload, without reading it.
 func (s *Store) BeginUpload(ctx context.Context, upload es.Metadata) error {
+	ctx, cancel := es.WithAddTimeout(ctx)
+	defer cancel()
+
 	err := s.Metadata.AddFirst(ctx, upload)
 	if errors.Is(err, es.ErrExists) { // our own write was repeated, and a replica does not have it yet
 		return httpd.Unavailable("the upload could not be confirmed: try again")
