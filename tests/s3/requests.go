@@ -245,5 +245,10 @@ func s3ManyFolders(t *testing.T, s *suite.Store) {
 		return 0, ""
 	})
 	require.Equal(t, list(keys, "", "/"), pages(t, b.Clients[0], b.Name, "", "/", 1000))
-	require.EqualValues(t, 4, searches.Load(), "two pages, each of versions with and without pieces")
+
+	want := 4 // two pages, each of versions with and without pieces
+	if s.Chapter() >= 12 {
+		want = 3 // two pages of names, and the document of the only key
+	}
+	require.EqualValues(t, want, searches.Load())
 }
