@@ -29,7 +29,7 @@ linters:
       rules:
         # Each in one package, so that what takes its place one day is in one package too.
         amqp:
-          files: [$all, "!${base-path}/common/rabbitmq/*.go", "!${base-path}/tools/stack/**"]
+          files: [$all, "!${base-path}/common/rabbitmq/*.go", "!${base-path}/common/embedded/broker/*_test.go", "!${base-path}/tools/stack/**"]
           deny:
             - pkg: github.com/streadway/amqp
               desc: of the store's code, only common/rabbitmq imports it

@@ -6,7 +6,6 @@ require (
 	github.com/stretchr/testify v1.12.1
 	gostore/common v0.0.0
 	gostore/tests v0.0.0
-	gostore/tools v0.0.0
 )
 
 require (
@@ -19,11 +18,13 @@ require (
 	github.com/streadway/amqp v1.1.0 // indirect
 	github.com/valyala/fastrand v1.1.0 // indirect
 	github.com/valyala/histogram v1.2.0 // indirect
+	go.etcd.io/bbolt v1.5.1 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
 	golang.org/x/sync v0.25.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect
 	golang.org/x/text v0.45.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
+	gostore/tools v0.0.0 // indirect
 )
 
 replace (

@@ -14,14 +14,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/embedded/broker"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/tests/suite"
 	"gostore/tools/chapterdiff/step"
 	"gostore/tools/ci"
 	"gostore/tools/cluster"
 	"gostore/tools/stack"
-	"gostore/tools/stack/broker"
-	"gostore/tools/stack/elastic"
 	"gostore/tools/wires"
 )
 

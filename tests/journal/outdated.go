@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/tests/suite"
 	"gostore/tools/cluster"
-	"gostore/tools/stack/elastic"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"gostore/common/embedded/broker"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
 // BenchmarkRequest sends a request that six clients answer, from 1 and from 16 goroutines. Clients and broker run

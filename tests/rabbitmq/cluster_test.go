@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/embedded/broker"
 	"gostore/common/rabbitmq"
 	"gostore/tools/ci"
 	"gostore/tools/gate"
 	"gostore/tools/stack"
-	"gostore/tools/stack/broker"
 )
 
 // callTimeout is how long the client waits for the response to a call.

@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"gostore/common/embedded/broker"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 	"gostore/common/requestid"
-	"gostore/tools/stack/broker"
 )
 
 const timeout = 5 * time.Second

@@ -12,11 +12,11 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/embedded/broker"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 	"gostore/tools/bubble"
 	"gostore/tools/memnet"
-	"gostore/tools/stack/broker"
 )
 
 // longSilence ends when the pauses between binds are longest, and the next bind is far away.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/streadway/amqp"
 
+	"gostore/common/embedded/elastic"
 	"gostore/common/service"
 )
 
@@ -35,9 +36,8 @@ func DeleteExchanges(url string, names ...string) error {
 // DeleteIndices calls [Client.DeleteIndices] on the real network.
 func DeleteIndices(url, name string) error { return Client{}.DeleteIndices(url, name) }
 
-// EmbeddedFlavor is the build_flavor of the embedded Elasticsearch. That server reports the version number of the
-// real one, because clients check it.
-const EmbeddedFlavor = "go-store embedded"
+// EmbeddedFlavor is the build_flavor of the embedded Elasticsearch.
+const EmbeddedFlavor = elastic.Flavor
 
 // HasStandIn reports whether a result of AskVersions names an embedded server.
 func HasStandIn(versions string) bool { return strings.Contains(versions, EmbeddedFlavor) }

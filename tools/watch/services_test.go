@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/embedded/elastic"
 	"gostore/tools/stack"
-	"gostore/tools/stack/elastic"
 )
 
 // elasticsearchAt is a stack.Servers that only knows the URL of Elasticsearch.

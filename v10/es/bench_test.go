@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter10/es"
+	"gostore/common/embedded/elastic"
 	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
 
 // benchmark runs do with a new number each time, from 1 and from 16 goroutines. The server runs in this process, so

@@ -28,12 +28,12 @@ import (
 	"gostore/chapter12/dataservice/store"
 	"gostore/chapter12/dataservice/temp"
 	"gostore/chapter12/rs"
+	"gostore/common/embedded/broker"
 	"gostore/common/files"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
 // newBlobs starts a broker and four data services in this process. It also returns the root of one of them.

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
 
 // newWriter returns a writer with empty indices, and without disks.

@@ -16,9 +16,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/embedded/elastic"
 	"gostore/tools/ci"
 	"gostore/tools/stack"
-	"gostore/tools/stack/elastic"
 )
 
 //nolint:gochecknoglobals // a flag

@@ -14,8 +14,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/embedded/broker"
 	"gostore/tools/ci"
-	"gostore/tools/stack/broker"
 )
 
 const timeout = 10 * time.Second

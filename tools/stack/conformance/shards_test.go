@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gostore/tools/stack/elastic"
+	"gostore/common/embedded/elastic"
 )
 
 // must sends a request that has to succeed, and returns the response.

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"sync"
 
+	"gostore/common/embedded/broker"
+	"gostore/common/embedded/elastic"
 	"gostore/common/service"
 	"gostore/tools/stack"
-	"gostore/tools/stack/broker"
-	"gostore/tools/stack/elastic"
 )
 
 // Options describe the servers to run.
@@ -155,7 +155,7 @@ func (s *servers) Counts(context.Context) (stack.Counts, error) {
 	if s.broker == nil {
 		return stack.Counts{}, nil
 	}
-	return s.broker.Counts(), nil
+	return stack.Counts(s.broker.Counts()), nil
 }
 
 func (s *servers) Close(ctx context.Context) error {

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"gostore/tools/stack/elastic"
+	"gostore/common/embedded/elastic"
 )
 
 // childDir, in the environment, makes this test binary an Elasticsearch that waits to be killed.
@@ -133,8 +134,8 @@ func TestElasticsearchDirectoryInUse(t *testing.T) {
 	require.ErrorContains(t, err, "which one server can use")
 }
 
-// BenchmarkMillionVersions reports the peak memory of an Elasticsearch that lists a million versions, before and after
-// a restart.
+// BenchmarkMillionVersions reports the memory that the kernel cannot reclaim from an Elasticsearch that has listed a
+// million versions, before and after a restart.
 func BenchmarkMillionVersions(b *testing.B) {
 	const n, atOnce, most = 1_000_000, 5000, 400
 	dir := b.TempDir()
@@ -150,10 +151,17 @@ func BenchmarkMillionVersions(b *testing.B) {
 		require.Contains(b, requireOK(b, http.MethodPost, url+"/many/_bulk", lines.String()), `"errors":false`)
 	}
 	b.Logf("created in %s", time.Since(began))
-	b.ReportMetric(measure(b, url, child.Process.Pid, most), "peak-MiB")
+	b.ReportMetric(measure(b, url, child.Process.Pid, most), "MiB")
 	kill(child)
+
+	file, err := os.Stat(filepath.Join(dir, "index.db"))
+	require.NoError(b, err)
+	b.ReportMetric(float64(file.Size()>>20), "MiB-on-disk")
+
+	began = time.Now()
 	url, child = startChild(b, dir)
-	b.ReportMetric(measure(b, url, child.Process.Pid, most), "peak-MiB-restarted")
+	b.ReportMetric(time.Since(began).Seconds(), "s/start")
+	b.ReportMetric(measure(b, url, child.Process.Pid, most), "MiB-restarted")
 }
 
 func measure(b *testing.B, url string, pid int, most float64) (mib float64) {
@@ -172,10 +180,10 @@ func measure(b *testing.B, url string, pid int, most float64) (mib float64) {
 	require.Equal(b, 1000, pages)
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	require.NoError(b, err)
-	_, line, _ := strings.Cut(string(status), "VmHWM:")
+	_, line, _ := strings.Cut(string(status), "RssAnon:")
 	_, err = fmt.Sscan(line, &mib)
 	require.NoError(b, err)
-	b.Logf("%d pages in %s, peak memory %.0f MiB", pages, time.Since(start), mib/1024)
+	b.Logf("%d pages in %s, memory %.0f MiB", pages, time.Since(start), mib/1024)
 	require.LessOrEqual(b, mib/1024, most)
 	return mib / 1024
 }

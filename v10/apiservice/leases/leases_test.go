@@ -20,10 +20,10 @@ import (
 	"gostore/chapter10/apiservice/placement"
 	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
 
 const (

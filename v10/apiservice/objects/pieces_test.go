@@ -29,12 +29,12 @@ import (
 	"gostore/chapter10/dataservice/temp"
 	"gostore/chapter10/es"
 	"gostore/chapter10/rs"
+	"gostore/common/embedded/broker"
 	"gostore/common/files"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
 // newBlobs starts a broker and four data services in this process. It also returns the root of one of them.

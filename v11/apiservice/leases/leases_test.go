@@ -20,10 +20,10 @@ import (
 	"gostore/chapter11/apiservice/placement"
 	"gostore/chapter11/es"
 	"gostore/chapter11/rs"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
 
 const (

@@ -12,10 +12,10 @@ import (
 	"gostore/chapter11/apiservice/heartbeat"
 	"gostore/chapter11/apiservice/placement"
 	"gostore/chapter11/rs"
+	"gostore/common/embedded/broker"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
 // TestHomesStayWhenServicesAreDown starts the homes of a blob one by one. A shard whose home is

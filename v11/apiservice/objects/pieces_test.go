@@ -30,12 +30,12 @@ import (
 	"gostore/chapter11/dataservice/temp"
 	"gostore/chapter11/es"
 	"gostore/chapter11/rs"
+	"gostore/common/embedded/broker"
 	"gostore/common/files"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
 // newBlobs starts a broker and four data services in this process. It also returns the root of one of them.

@@ -15,9 +15,9 @@ import (
 
 	"gostore/chapter11/buckets"
 	"gostore/chapter11/es"
+	"gostore/common/embedded/elastic"
 	"gostore/common/metrics"
 	"gostore/tools/gate"
-	"gostore/tools/stack/elastic"
 )
 
 // TestNewPartKeepsUpload lets a part arrive just before the sweeper looks at the clock. However

@@ -24,10 +24,10 @@ import (
 	"gostore/chapter12/tenants/accounts"
 	"gostore/chapter12/tenants/buckets"
 	"gostore/chapter12/tenants/quota"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/service"
-	"gostore/tools/stack/elastic"
 )
 
 // testStore is a Service for the decisions that handlers make. Its index runs in this process. It

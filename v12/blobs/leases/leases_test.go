@@ -20,10 +20,10 @@ import (
 	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
 
 const (

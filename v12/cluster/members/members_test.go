@@ -17,14 +17,14 @@ import (
 	"gostore/chapter12/cluster/placement"
 	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
+	"gostore/common/embedded/broker"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
 	"gostore/common/service"
 	"gostore/tools/bubble"
 	"gostore/tools/memnet"
-	"gostore/tools/stack/broker"
-	"gostore/tools/stack/elastic"
 )
 
 // TestHomesStayWhenServicesAreDown starts the homes of a blob one by one. A shard whose home is

@@ -15,8 +15,8 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/internal/task"
+	"gostore/common/embedded/elastic"
 	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
 
 // savedCommand is the document of a command.

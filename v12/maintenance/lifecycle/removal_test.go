@@ -17,9 +17,9 @@ import (
 	"gostore/chapter12/es"
 	"gostore/chapter12/lock"
 	"gostore/chapter12/tenants/buckets"
+	"gostore/common/embedded/elastic"
 	"gostore/common/metrics"
 	"gostore/tools/gate"
-	"gostore/tools/stack/elastic"
 )
 
 // testSweeper has an index that runs in this process. It ends uploads after two idle days. Its

@@ -15,9 +15,9 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/tenants/buckets"
+	"gostore/common/embedded/elastic"
 	"gostore/common/metrics"
 	"gostore/tools/gate"
-	"gostore/tools/stack/elastic"
 )
 
 // TestNewPartKeepsUpload lets a part arrive just before the sweeper looks at the clock. However

@@ -11,12 +11,12 @@ import (
 	"gostore/chapter12/es"
 	"gostore/chapter12/internal/task"
 	"gostore/chapter12/tenants/quota"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/common/metrics"
 	"gostore/common/service"
 	"gostore/tools/bubble"
 	"gostore/tools/memnet"
-	"gostore/tools/stack/elastic"
 )
 
 // startWorker returns a running worker with an index in memory, which is polled every two seconds.

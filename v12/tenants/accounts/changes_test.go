@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
+	"gostore/common/embedded/elastic"
 	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
 
 // newTestVault returns a Vault whose index runs in this process.

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter12/es"
+	"gostore/common/embedded/elastic"
 	"gostore/common/metrics"
 	"gostore/tools/gate"
-	"gostore/tools/stack/elastic"
 )
 
 // startIndex returns the URL of an empty index, which runs in this process.

@@ -15,12 +15,12 @@ import (
 
 	"gostore/chapter12/es"
 	"gostore/chapter12/internal/fresh"
+	"gostore/common/embedded/elastic"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/service"
 	"gostore/tools/bubble"
 	"gostore/tools/memnet"
-	"gostore/tools/stack/elastic"
 )
 
 // newCounted returns a ledger for the bucket "b" with a limit of 100 bytes, which has just been counted.

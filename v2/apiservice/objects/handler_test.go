@@ -16,10 +16,10 @@ import (
 
 	"gostore/chapter2/apiservice/heartbeat"
 	"gostore/chapter2/apiservice/locate"
+	"gostore/common/embedded/broker"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
 // The data services of these tests. Only holderAddress replies to a search.

@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter3/apiservice/locate"
+	"gostore/common/embedded/broker"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
 // holderAddress is the only data service of these tests.

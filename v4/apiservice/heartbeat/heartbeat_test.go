@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gostore/chapter4/dataservice/heartbeat"
+	"gostore/common/embedded/broker"
 	"gostore/common/metrics"
 	"gostore/common/peer"
 	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
 // newBrokerClient starts a broker for this test, and returns a client that does not run yet.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/embedded/broker"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
-	"gostore/tools/stack/broker"
 )
 
 // period is a part of a test, measured from its start.

@@ -20,10 +20,10 @@ import (
 	"gostore/chapter8/apiservice/placement"
 	"gostore/chapter8/es"
 	"gostore/chapter8/rs"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
 
 const (

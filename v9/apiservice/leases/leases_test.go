@@ -20,10 +20,10 @@ import (
 	"gostore/chapter9/apiservice/placement"
 	"gostore/chapter9/es"
 	"gostore/chapter9/rs"
+	"gostore/common/embedded/elastic"
 	"gostore/common/hash"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
-	"gostore/tools/stack/elastic"
 )
 
 const (

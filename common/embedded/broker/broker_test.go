@@ -9,9 +9,6 @@ import (
 	"github.com/streadway/amqp"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
-
-	"gostore/tools/ci"
-	"gostore/tools/stack"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -48,14 +45,14 @@ func TestDropConnectionsAndClose(t *testing.T) {
 	for range 10 {
 		conn, _, _, _ := newConsumer(t, b)
 		newConsumer(t, b)
-		require.Equal(t, stack.Counts{Connections: 2, Channels: 2, Queues: 2}, b.Counts())
+		require.Equal(t, Counts{Connections: 2, Channels: 2, Queues: 2}, b.Counts())
 		lost := conn.NotifyClose(make(chan *amqp.Error, 1))
 		require.Equal(t, 2, b.DropConnections())
-		require.Equal(t, stack.Counts{}, b.Counts(), "all is gone immediately")
+		require.Equal(t, Counts{}, b.Counts(), "all is gone immediately")
 		require.NotNil(t, <-lost)
 		conn, _, _, _ = newConsumer(t, b)
 		require.NoError(t, conn.Close())
-		require.Equal(t, stack.Counts{}, b.Counts(), "and before Close is answered")
+		require.Equal(t, Counts{}, b.Counts(), "and before Close is answered")
 		_, err := Listen(b.Addr())
 		require.Error(t, err)
 		require.NoError(t, b.Close())
@@ -70,7 +67,11 @@ func TestDropConnectionsAndClose(t *testing.T) {
 // TestClientThatDoesNotRead fills a client's queue with far more than all buffers on the way can hold. The client must
 // not delay others, the broker must not copy the queue for it, and the client must be cut off.
 func TestClientThatDoesNotRead(t *testing.T) {
-	ci.Only(t) // it waits for real timeouts
+	if testing.Short() {
+		t.Skip("it waits for real timeouts")
+	}
+	t.Parallel()
+
 	const size = 100_000
 	b := startWith(t, time.Second)
 	_, ch, queue, deliveries := newConsumer(t, b)

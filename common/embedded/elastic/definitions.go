@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"go.etcd.io/bbolt"
 )
 
 // settings is the body of a request that creates an index.
@@ -257,7 +259,7 @@ func (s *Server) deleteIndices(c *call) (any, error) {
 	})
 }
 
-// block stops writes to an index. Since every write holds the lock, none is in flight when it returns.
+// block stops writes to an index. None is in flight when it returns.
 func (s *Server) block(c *call) (any, error) {
 	return s.alter(c, func(d *definition) error { d.Blocked = true; return nil })
 }
@@ -273,8 +275,12 @@ func (s *Server) refresh(c *call) (any, error) {
 	if x.Unassigned {
 		return nil, errWouldWait()
 	}
-	x.refresh()
-	return object{"_shards": object{"total": 1, "successful": 1, "failed": 0}}, nil
+
+	err = s.store.db.View(func(tx *bbolt.Tx) error {
+		x.refresh(tablesOf(tx, x.name).count())
+		return nil
+	})
+	return object{"_shards": object{"total": 1, "successful": 1, "failed": 0}}, err
 }
 
 // health responds immediately, because the shards of an index start when it is created, or not at all.

@@ -2,10 +2,8 @@ package elastic
 
 import (
 	"bytes"
-	"maps"
 	"math"
 	"slices"
-	"time"
 )
 
 // Chapter 12 searches for references in the order of the index, "_doc". Such a search needs no
@@ -65,59 +63,61 @@ func (s *Server) searchUnsorted(c *call) (any, error) {
 		return nil, unknown("a scroll or a search by _doc like this")
 	}
 
-	found, err := s.store.findUnsorted(c.PathValue("index"), r)
-	if err != nil {
-		return nil, err
-	}
+	found := &cursor{request: r}
 	if c.query.Has("scroll") {
-		s.scrolls.add(found)
+		if err := s.store.addScroll(c.PathValue("index"), found); err != nil {
+			return nil, err
+		}
 	}
-	return s.store.nextPage(found)
+
+	var body object
+	err := s.store.view(c.PathValue("index"), func(x *snapshot) (err error) {
+		if err := found.find(x); err != nil {
+			return err
+		}
+		body, err = found.nextPage(x)
+		return err
+	})
+	if err != nil {
+		s.store.removeScroll(found.id)
+	}
+	return body, err
 }
 
-// findUnsorted returns a cursor before the first hit.
-func (s *store) findUnsorted(name string, r unsortedRequest) (*cursor, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	x, err := s.one(name)
-	if err != nil {
-		return nil, err
-	}
+// find sets the hits of a new cursor.
+func (c *cursor) find(x *snapshot) error {
 	if x.Unassigned {
-		return nil, missingShards(x.name)
+		return missingShards(x.name)
 	}
-	x.refreshIfDue(time.Now())
 
-	m := matcher{index: x, names: map[int32][]string{}}
-	hits, err := m.match(r.Query)
-	if err != nil {
-		return nil, err
-	}
-	return &cursor{matcher: m, request: r, rest: hits, total: len(hits)}, nil
+	m := matcher{index: x, names: map[int64][]string{}}
+	hits, err := m.match(c.request.Query)
+
+	c.names = m.names
+	c.rest = hits
+	c.total = len(hits)
+	return err
 }
 
 // matcher evaluates clauses.
 type matcher struct {
-	index *index
-	names map[int32][]string // of the clauses that each write has matched
+	index *snapshot
+	names map[int64][]string // of the clauses that each write has matched
 }
 
 // match returns the numbers of the visible writes that match a clause, sorted.
-func (m matcher) match(c clause) ([]int32, error) {
+func (m matcher) match(c clause) ([]int64, error) {
 	found, err := m.collect(c)
 	if err != nil {
 		return nil, err
 	}
 
-	found = slices.DeleteFunc(found, func(seq int32) bool { return !m.index.sees(seq) })
 	slices.Sort(found)
 	return slices.Compact(found), nil
 }
 
-// collect is like match, but its result is in any order, and may have duplicates and invisible
-// writes.
-func (m matcher) collect(c clause) ([]int32, error) {
+// collect is like match, but its result is in any order, and may have duplicates.
+func (m matcher) collect(c clause) ([]int64, error) {
 	for field, prefix := range c.Prefix {
 		found, err := m.withEntry(field, prefix.Value, prefix.Value+missing)
 		for _, seq := range found {
@@ -133,11 +133,11 @@ func (m matcher) collect(c clause) ([]int32, error) {
 
 	switch {
 	case c.Exists != nil && c.Exists.Field == "summary":
-		return slices.Collect(maps.Keys(m.index.summaries)), nil
+		return m.scan(func(w write) bool { return w.Summary != "" }), nil
 	case c.Exists != nil:
 		return m.withEntry(c.Exists.Field, "", missing)
 	case c.Range != nil && c.Range.Size.Gte > 0:
-		return m.withSize(c.Range.Size.Gte), nil
+		return m.scan(func(w write) bool { return w.Size >= c.Range.Size.Gte }), nil
 	case c.Range != nil && c.Range.RemovedAt != nil:
 		return m.index.removedBefore(conditions{before: c.Range.RemovedAt.Lt}), nil
 	case c.Bool == nil:
@@ -146,31 +146,29 @@ func (m matcher) collect(c clause) ([]int32, error) {
 	case c.Bool.Should == nil && c.Bool.Filter != nil && c.Bool.MustNot != nil:
 		return m.butNot(*c.Bool.Filter, *c.Bool.MustNot)
 	case c.Bool.Should == nil && c.Bool.MustNot.asksFor("version"):
-		return m.withoutVersion(), nil
+		return m.scan(func(w write) bool { return w.Version == math.MaxInt64 }), nil
 	}
 	return nil, unknown("this query in a search by _doc")
 }
 
-func (m matcher) withEntry(field, from, to string) ([]int32, error) {
+func (m matcher) withEntry(field, from, to string) ([]int64, error) {
 	if !hasEntries(field) {
 		return nil, unknown("the field %s in a search by _doc", field)
 	}
 
-	var found []int32
-	for _, e := range m.index.entriesFrom(field, from) {
-		if e.text >= to {
-			break
-		}
-		found = append(found, e.seq)
+	var found []int64
+	for _, seq := range m.index.entriesIn(field, from, to) {
+		found = append(found, seq)
 	}
 	return found, nil
 }
 
-func (m matcher) withSize(atLeast int64) []int32 {
-	var found []int32
-	for seq, w := range m.index.writes {
-		if w.objectSize >= atLeast {
-			found = append(found, int32(seq))
+// scan tests each visible document.
+func (m matcher) scan(isHit func(write) bool) []int64 {
+	var found []int64
+	for w := range m.index.documentsAfter(-1) {
+		if isHit(w) {
+			found = append(found, w.seq)
 		}
 	}
 	return found
@@ -181,22 +179,12 @@ func (c *clause) asksFor(field string) bool {
 	return c != nil && c.Exists != nil && c.Exists.Field == field
 }
 
-func (m matcher) withoutVersion() []int32 {
-	var found []int32
-	for seq, w := range m.index.writes {
-		if !w.deletes && w.key.version == math.MaxInt64 {
-			found = append(found, int32(seq))
-		}
-	}
-	return found
-}
-
-func (m matcher) anyOf(should alternatives) ([]int32, error) {
+func (m matcher) anyOf(should alternatives) ([]int64, error) {
 	if len(should) > maxClauses {
 		return nil, searchFailed("maxClauseCount is set to %d", maxClauses)
 	}
 
-	var all []int32
+	var all []int64
 	for _, c := range should {
 		found, err := m.collect(c)
 		if err != nil {
@@ -207,7 +195,7 @@ func (m matcher) anyOf(should alternatives) ([]int32, error) {
 	return all, nil
 }
 
-func (m matcher) butNot(filter, mustNot clause) ([]int32, error) {
+func (m matcher) butNot(filter, mustNot clause) ([]int64, error) {
 	found, err := m.collect(filter)
 	if err != nil {
 		return nil, err
@@ -217,7 +205,7 @@ func (m matcher) butNot(filter, mustNot clause) ([]int32, error) {
 		return nil, err
 	}
 
-	return slices.DeleteFunc(found, func(seq int32) bool {
+	return slices.DeleteFunc(found, func(seq int64) bool {
 		_, isExcluded := slices.BinarySearch(excluded, seq)
 		return isExcluded
 	}), nil

@@ -1,8 +1,6 @@
 package elastic
 
 import (
-	"path/filepath"
-
 	"gostore/common/files"
 )
 
@@ -11,9 +9,9 @@ func (s *Server) diskSettings(*call) (any, error) {
 	return object{"defaults": object{"cluster.routing.allocation.disk.threshold_enabled": "false"}}, nil
 }
 
-// diskStats measures the file system of the log.
+// diskStats measures the file system of the index.
 func (s *Server) diskStats(*call) (any, error) {
-	space, err := files.SpaceAt(filepath.Dir(s.store.log.file.Name()))
+	space, err := files.SpaceAt(s.lock.Name())
 	if err != nil {
 		return nil, err
 	}

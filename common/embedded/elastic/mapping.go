@@ -72,11 +72,10 @@ func (m *mapping) keyFields() (name, version string) {
 // indexed holds the values of a document that searches use.
 type indexed struct {
 	key
-	entries   map[string][]string // by field
-	summary   []string            // at most one value, like removedAt
-	removedAt []string
-	size      int64
-	hashes    []string // sorted, without duplicates
+	entries map[string][]string // by field
+	summary []string            // at most one value
+	size    int64
+	hashes  []string // sorted, without duplicates
 }
 
 // read returns the values of an accepted document. It ignores fields that are not mapped yet.
@@ -89,8 +88,8 @@ func (m *mapping) read(source []byte) indexed {
 		}
 		return list
 	}
-	d := indexed{key{missing, math.MaxInt64}, map[string][]string{}, values("summary", "binary"),
-		values("removedAt", "long"), 0, nil}
+	d := indexed{key: key{missing, math.MaxInt64}, entries: map[string][]string{}}
+	d.summary = values("summary", "binary")
 	d.hashes = slices.Compact(slices.Sorted(slices.Values(values("hash", "keyword"))))
 	name, version := m.keyFields()
 	if names := values(name, "keyword"); len(names) > 0 {
@@ -102,9 +101,15 @@ func (m *mapping) read(source []byte) indexed {
 	if sizes := values("size", "long"); len(sizes) > 0 {
 		d.size, _ = strconv.ParseInt(sizes[0], 10, 64) // it was accepted
 	}
+	if times := values(removedAt, "long"); len(times) > 0 {
+		at, _ := strconv.ParseInt(times[0], 10, 64) // it was accepted
+		d.entries[removedAt] = []string{timeEntry(at)}
+	}
 	for field := range document {
-		if hasEntries(field) {
-			list := values(field, "keyword")
+		if !hasEntries(field) {
+			continue
+		}
+		if list := values(field, "keyword"); len(list) > 0 {
 			slices.Sort(list)
 			d.entries[field] = slices.Compact(list)
 		}

@@ -22,9 +22,8 @@ func (f *sourceFilter) UnmarshalJSON(text []byte) error {
 	return decode(text, (*plain)(f))
 }
 
-// show adds the source of a write to a response. The caller does not hold the lock, because a large document takes
-// a while.
-func (s *store) show(body object, w *write, f sourceFilter) error {
+// show adds a copy of a write's source to a response.
+func (f sourceFilter) show(body object, w write) error {
 	if f.none {
 		return nil
 	}
@@ -32,10 +31,9 @@ func (s *store) show(body object, w *write, f sourceFilter) error {
 	if slices.ContainsFunc(fields, func(field string) bool { return strings.ContainsAny(field, ".*") }) {
 		return unknown("how to filter by %v", fields)
 	}
-	r, err := s.log.read(w.at, w.size)
-	if err == nil {
-		body["_source"], err = f.apply(r.Source)
-	}
+
+	source, err := f.apply(w.source)
+	body["_source"] = slices.Clone(source)
 	return err
 }
 
@@ -44,7 +42,7 @@ func (f sourceFilter) shows(field string) bool {
 	return isIncluded && !slices.Contains(f.Excludes, field)
 }
 
-// apply removes fields from a source from the log, which is a compact JSON object. The others stay in order.
+// apply removes fields from a stored source, which is a compact JSON object. The others stay in order.
 func (f sourceFilter) apply(source json.RawMessage) (json.RawMessage, error) {
 	mayHave := func(field string) bool { return bytes.Contains(source, []byte(field)) }
 	if f.Includes == nil && !slices.ContainsFunc(f.Excludes, mayHave) {

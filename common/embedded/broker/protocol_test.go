@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"gostore/tools/ci"
 )
 
 // rawClient sends bytes that no client library would send.
@@ -77,7 +75,11 @@ func TestOtherProtocol(t *testing.T) {
 // TestSilentClients checks that silent clients are cut off: one during the handshake, and one that has missed two
 // heartbeats, although it received some.
 func TestSilentClients(t *testing.T) {
-	ci.Only(t) // it waits for real timeouts
+	if testing.Short() {
+		t.Skip("it waits for real timeouts")
+	}
+	t.Parallel()
+
 	_, err := dialRaw(t, startWith(t, 50*time.Millisecond)).in.read()
 	require.ErrorIs(t, err, io.EOF)
 	r := dialRaw(t, start(t))

@@ -16,8 +16,6 @@ import (
 	"net"
 	"sync"
 	"time"
-
-	"gostore/tools/stack"
 )
 
 const (
@@ -153,11 +151,18 @@ func (b *Broker) DropConnections() int {
 	return len(cut)
 }
 
+// Counts are the resources of a broker at one moment.
+type Counts struct {
+	Connections int
+	Channels    int
+	Queues      int
+}
+
 // Counts returns the number of connections, channels and queues at this moment.
-func (b *Broker) Counts() stack.Counts {
+func (b *Broker) Counts() Counts {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	counts := stack.Counts{Queues: len(b.queues)}
+	counts := Counts{Queues: len(b.queues)}
 	for c := range b.connections {
 		if c.released {
 			continue

@@ -1,10 +1,11 @@
 package elastic
 
 import (
-	"cmp"
+	"bytes"
+	"encoding/hex"
+	"iter"
+	"maps"
 	"slices"
-	"sort"
-	"strings"
 )
 
 // hasEntries reports whether a field is one of the keywords that name blobs.
@@ -12,37 +13,59 @@ func hasEntries(field string) bool {
 	return field == "blobs" || field == "removedBlobs" || field == "blob" || field == "removedBlob"
 }
 
-// entry is a value of such a field in a write.
-type entry struct {
-	text string
-	seq  int32
+// removedAt is the only other field with entries. Their texts come from timeEntry.
+const removedAt = "removedAt"
+
+// timeEntry returns a text that sorts like the number.
+func timeEntry(at int64) string { return hex.EncodeToString(encodeNumber(at)) }
+
+// entryKeys returns the keys of a write in the table of entries.
+func (d indexed) entryKeys(seq int64) [][]byte {
+	var keys [][]byte
+	for field, list := range d.entries {
+		for _, text := range list {
+			key := appendText(nil, field)
+			key = appendText(key, text)
+			keys = append(keys, appendNumber(key, seq))
+		}
+	}
+	return keys
 }
 
-// entriesFrom returns the visible entries of a field from a text onwards, sorted.
-func (x *index) entriesFrom(field, from string) []entry {
-	list := x.entries[field]
-	if list == nil {
-		return nil
+// entriesIn yields the visible entries of a field in a range, sorted: each text, and its write.
+func (x *snapshot) entriesIn(field, from, to string) iter.Seq2[string, int64] {
+	prefix := appendText(nil, field)
+	start := appendText(slices.Clone(prefix), from)
+
+	return func(yield func(string, int64) bool) {
+		for key := range x.entries.from(start) {
+			entry, isOfField := bytes.CutPrefix(key, prefix)
+			text, number := cutText(entry)
+			if !isOfField || text >= to {
+				return
+			}
+
+			seq := decodeNumber(number)
+			if x.sees(seq) && !yield(text, seq) {
+				return
+			}
+		}
 	}
-	all := list.visible(x, func(e entry) int32 { return e.seq }, func(a, b entry) int {
-		return cmp.Or(strings.Compare(a.text, b.text), cmp.Compare(a.seq, b.seq))
-	})
-	return all[sort.Search(len(all), func(i int) bool { return all[i].text >= from }):]
 }
+
+// marks is a set of writes.
+type marks map[int64]bool
 
 // mark marks the visible writes that have an entry in a range.
-func (x *index) mark(marked []bool, field, from, to string) {
-	for _, e := range x.entriesFrom(field, from) {
-		if e.text >= to {
-			break
-		}
-		marked[e.seq] = true
+func (x *snapshot) mark(marked marks, field, from, to string) {
+	for _, seq := range x.entriesIn(field, from, to) {
+		marked[seq] = true
 	}
 }
 
 // matching marks the visible writes that have an entry in the range, or one of c.also.
-func (x *index) matching(c conditions) []bool {
-	marked := make([]bool, x.visible)
+func (x *snapshot) matching(c conditions) marks {
+	marked := marks{}
 	x.mark(marked, c.field, c.from, c.to)
 	for _, text := range c.also {
 		x.mark(marked, c.field, text, text+"\x00")
@@ -50,26 +73,21 @@ func (x *index) matching(c conditions) []bool {
 	return marked
 }
 
-// withEntries returns the visible writes that have an entry in the range, sorted by key.
-func (x *index) withEntries(c conditions) (found []int32) {
-	for seq, is := range x.matching(c) {
-		if is {
-			found = append(found, int32(seq))
-		}
-	}
-	slices.SortFunc(found, x.byKey)
-	return found
+// withEntries is like matching, but returns a list.
+func (x *snapshot) withEntries(c conditions) []int64 {
+	return slices.Collect(maps.Keys(x.matching(c)))
 }
 
 // removedBefore returns the visible writes with a removedAt in the range, and with none of the excepted entries.
-func (x *index) removedBefore(c conditions) (found []int32) {
-	excepted := make([]bool, x.visible)
+func (x *snapshot) removedBefore(c conditions) (found []int64) {
+	excepted := marks{}
 	for _, text := range c.except {
 		x.mark(excepted, "removedBlobs", text, text+"\x00")
 	}
-	for _, r := range x.removals {
-		if x.sees(r.seq) && r.at < c.before && !excepted[r.seq] {
-			found = append(found, r.seq)
+
+	for _, seq := range x.entriesIn(removedAt, "", timeEntry(c.before)) {
+		if !excepted[seq] {
+			found = append(found, seq)
 		}
 	}
 	return found
@@ -118,16 +136,22 @@ type bucketKey struct {
 }
 
 // aggregate counts all entries of the documents that match, also those outside the range of the query.
-func (x *index) aggregate(r *searchRequest) object {
-	matches, composite, buckets := x.matching(r.conditions), r.Aggregations.Blobs.Composite, []bucket{}
-	for _, e := range x.entriesFrom(r.field, composite.After.Blob+"\x00") {
-		if !matches[e.seq] {
+func (x *snapshot) aggregate(r *searchRequest) object {
+	matches := x.matching(r.conditions)
+	composite := r.Aggregations.Blobs.Composite
+	buckets := []bucket{}
+
+	for text, seq := range x.entriesIn(r.field, composite.After.Blob+"\x00", missing) {
+		if len(matches) == 0 {
+			break
+		}
+		if !matches[seq] {
 			continue
 		}
-		if n := len(buckets); n > 0 && buckets[n-1].Key.Blob == e.text {
+		if n := len(buckets); n > 0 && buckets[n-1].Key.Blob == text {
 			buckets[n-1].Count++
 		} else if n < composite.Size {
-			buckets = append(buckets, bucket{bucketKey{e.text}, 1})
+			buckets = append(buckets, bucket{bucketKey{text}, 1})
 		} else {
 			break
 		}
@@ -146,13 +170,10 @@ func (x *index) aggregate(r *searchRequest) object {
 }
 
 // countWithEntry returns how many of the marked writes have an entry.
-func (x *index) countWithEntry(marked []bool, field, text string) int {
+func (x *snapshot) countWithEntry(marked marks, field, text string) int {
 	count := 0
-	for _, e := range x.entriesFrom(field, text) {
-		if e.text != text {
-			break
-		}
-		if marked[e.seq] {
+	for _, seq := range x.entriesIn(field, text, text+"\x00") {
+		if marked[seq] {
 			count++
 		}
 	}

@@ -2,6 +2,7 @@ package elastic
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 )
 
@@ -9,7 +10,7 @@ import (
 // test each write in it, so their queries may combine clauses freely.
 
 // filter reports whether a write matches a clause.
-type filter func(w *write, seq int32) bool
+type filter func(p place) bool
 
 // isFiltered reports whether a request is one of these searches.
 func isFiltered(c *call) bool {
@@ -38,9 +39,9 @@ func (r *searchRequest) prepareFiltered() error {
 		return err
 	}
 
-	r.filter = func(w *write, seq int32) bool {
-		matches := func(f filter) bool { return f(w, seq) }
-		fails := func(f filter) bool { return !f(w, seq) }
+	r.filter = func(p place) bool {
+		matches := func(f filter) bool { return f(p) }
+		fails := func(f filter) bool { return !f(p) }
 		return !slices.ContainsFunc(required, fails) && !slices.ContainsFunc(forbidden, matches)
 	}
 	return nil
@@ -64,7 +65,7 @@ func newFilter(q query) (filter, error) {
 		if !numbers.addSequence(bounds) { // it has the same form
 			return nil, unknown("this range of versions")
 		}
-		return func(w *write, _ int32) bool { return numbers.hasNumber(w.key.version) }, nil
+		return func(p place) bool { return numbers.hasNumber(p.version) }, nil
 	}
 
 	var c conditions
@@ -74,12 +75,12 @@ func newFilter(q query) (filter, error) {
 
 	switch {
 	case q.Range != nil && c.field == "_seq_no":
-		return func(_ *write, seq int32) bool { return c.hasNumber(int64(seq)) }, nil
+		return func(p place) bool { return c.hasNumber(p.seq) }, nil
 	case q.Range != nil && c.field == "name":
-		return func(w *write, _ int32) bool { return c.from <= w.name && w.name < c.to }, nil
+		return func(p place) bool { return c.from <= p.name && p.name < c.to }, nil
 	case q.Terms != nil && c.field == "name":
-		return func(w *write, _ int32) bool {
-			_, found := slices.BinarySearch(c.names, w.name)
+		return func(p place) bool {
+			_, found := slices.BinarySearch(c.names, p.name)
 			return found
 		}, nil
 	}
@@ -90,23 +91,25 @@ func (c *conditions) hasNumber(n int64) bool {
 	return c.above < n && n <= c.upTo
 }
 
-// filtered returns the writes that match a filtered search, sorted by key.
-func (x *index) filtered(r *searchRequest) []int32 {
-	var found []int32
-	for _, seq := range x.candidates(r.conditions) {
-		w := &x.writes[seq]
-		if x.holds(r.shard, w.id) && r.filter(w, seq) {
-			found = append(found, seq)
+// filtered yields the writes that match a filtered search, in the order of their places.
+func (x *snapshot) filtered(r *searchRequest) iter.Seq[place] {
+	isOfAllShards := r.shard == allShards || x.shards() == 1
+
+	return func(yield func(place) bool) {
+		for p := range x.candidates(r) {
+			isHit := r.filter(p) && (isOfAllShards || x.holds(r.shard, x.load(p.seq).ID))
+			if isHit && !yield(p) {
+				return
+			}
 		}
 	}
-	return found
 }
 
 // sumSizes returns the aggregation that adds up the field "size".
-func (x *index) sumSizes(r *searchRequest) object {
+func (x *snapshot) sumSizes(r *searchRequest) object {
 	var sum float64
-	for _, seq := range x.filtered(r) {
-		sum += float64(x.writes[seq].objectSize)
+	for p := range x.filtered(r) {
+		sum += float64(x.load(p.seq).Size)
 	}
 	return object{"bytes": object{"value": sum}}
 }

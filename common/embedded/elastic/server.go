@@ -1,19 +1,19 @@
 // Package elastic is a small Elasticsearch 7.17 for machines that have none. It handles the requests of go-store
-// and its tests like the real server, and refuses all others with 400 and an explanation. Package conformance
-// compares the two.
+// and its tests like the real server, and refuses all others with 400 and an explanation. Package
+// tools/stack/conformance compares the two.
 //
-// An index is a growing list of writes. The sequence number of a write is its position. A search sees the first n
-// writes, and a refresh raises n. Searches find documents by name, by the blobs that they name, or by the time of
-// their removal. They sort by name and version, or by upload and number. The journal reads them by sequence number.
+// An index numbers its writes. A search sees the first n of them, and a refresh raises n. A write that a later one
+// has replaced stays until no search can see it. Searches find documents by name, by the blobs that they name, or by
+// the time of their removal. They sort by name and version, or by upload and number. The journal reads them by
+// sequence number.
 //
-// A shard is the part of the list whose IDs have certain hashes. Unlike real shards, they share one sequence.
+// A shard is the part of an index whose IDs have certain hashes. Unlike real shards, they share one sequence.
 //
-// There is one node. Everything is in one log. The server reads it at the start, and syncs it before
-// it responds to a write. Nothing is ever removed from it. Each write takes about 200 bytes of memory, for its ID,
-// name, version and offset in the log, and about 100 more for each blob that it names.
+// There is one node. Its documents and their order are in one file of bbolt, which it verifies at the start, and syncs
+// before it responds to a write. Only the definitions of indices are kept in memory.
 //
-// Reading order: routes.go, documents.go, store.go and log.go for a write; index.go, query.go, search.go and entries.go
-// for a search; then source.go, definitions.go (indices and templates), mapping.go, aliases.go and shards.go.
+// Reading order: routes.go, documents.go, commit.go and tables.go for a write; snapshot.go, query.go, search.go and
+// entries.go for a search; then definitions.go (indices and templates), catalog.go, file.go and damage.go.
 // unsorted.go and scroll.go have the searches for references of chapter 12.
 package elastic
 
@@ -22,6 +22,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 )
@@ -31,7 +32,7 @@ type Server struct {
 	listener net.Listener
 	http     *http.Server
 	store    *store
-	scrolls  scrolls
+	lock     *os.File       // of the directory
 	running  sync.WaitGroup // the accept loop
 	handling sync.RWMutex   // read-locked by each request
 }
@@ -48,20 +49,15 @@ func Listen(addr, dir string) (*Server, error) {
 
 // Serve is like Listen, on a listener. If it fails, it closes the listener, otherwise Close does.
 func Serve(listener net.Listener, dir string) (*Server, error) {
-	file, err := openFile(dir)
+	lock, err := lockDir(dir)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("elastic: %w", err), listener.Close())
 	}
-	return newServer(listener, file)
-}
-
-// newServer starts a server that keeps its log in f. If that fails, it closes the listener and f, otherwise Close does.
-func newServer(listener net.Listener, f file) (*Server, error) {
-	store, err := openStore(f)
+	store, err := openStore(dir)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("elastic: %w", err), listener.Close(), f.Close())
+		return nil, errors.Join(fmt.Errorf("elastic: %w", err), listener.Close(), lock.Close())
 	}
-	s := &Server{listener: listener, store: store, scrolls: scrolls{byID: map[string]*cursor{}}}
+	s := &Server{listener: listener, lock: lock, store: store}
 
 	// The timeout also closes connections that were never used. It is longer than the services keep
 	// one, because a request that is sent just then fails.
@@ -83,5 +79,5 @@ func (s *Server) Close() error {
 	s.running.Wait()
 	s.handling.Lock()
 	defer s.handling.Unlock()
-	return errors.Join(err, s.store.log.file.Close())
+	return errors.Join(err, s.store.db.Close(), s.lock.Close())
 }

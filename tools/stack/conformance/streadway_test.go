@@ -1,4 +1,4 @@
-package broker
+package conformance
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gostore/common/embedded/broker"
 	"gostore/tools/ci"
 )
 
@@ -21,9 +22,14 @@ func TestStreadwayIntegration(t *testing.T) {
 		"QueueDeclarePassiveOnMissingExchangeShouldError|ConnectionNegotiates(Max|ClientMax)Channels|ChannelIDsExhausted|ChannelClosing|" +
 		"MeaningfulChannelErrors|PublishFlow)|TestExchangePassiveOnMissingExchangeShouldError|TestQuickPublishOnly|" +
 		"TestChannelCounterShouldNotPanicIssue136|TestConcurrentChannelAndConnectionClose)$"
+
+	server, err := broker.Listen("127.0.0.1:0")
+	require.NoError(t, err)
+	defer server.Close()
+
 	cmd := exec.Command("go", "test", "-mod=mod", "-count=1", "-tags", "integration", "-v", "-run", tests)
 	cmd.Dir = streadwayDir(t)
-	cmd.Env = append(os.Environ(), "GOWORK=off", "AMQP_URL="+start(t).URL())
+	cmd.Env = append(os.Environ(), "GOWORK=off", "AMQP_URL="+server.URL())
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Equal(t, 18, bytes.Count(out, []byte("--- PASS")), "%s", out)

@@ -8,99 +8,34 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"go.etcd.io/bbolt"
 )
 
-// store is the state that the log describes. Every change is appended to the log first, so the state survives kill -9.
-// Callers sync the log before they acknowledge a change.
+// store has the indices in a file of bbolt, and their definitions in memory too.
 type store struct {
-	log *log
+	db *bbolt.DB
 
-	mu        sync.Mutex
+	writing sync.Mutex // for a transaction that writes. Lock it before mu
+	failed  error      // of the disk; after it, the content of the file is unknown
+
+	// The definitions change only under both locks, so either is enough to read them.
 	indices   map[string]*index
 	templates map[string]*template
-	explicit  bool // writes create no indices: action.auto_create_index is false
+
+	mu       sync.Mutex
+	explicit bool // writes create no indices: action.auto_create_index is false
+	queue    []*job
+	scrolls  map[string]*cursor // by ID
 }
 
-// change holds the new definitions of indices and templates, by name. nil removes one.
-type change struct {
-	Indices   map[string]*definition `json:",omitempty"`
-	Templates map[string]*template   `json:",omitempty"`
-	Source    string                 `json:",omitempty"` // a new index starts with the documents of this one
-}
-
-// openStore returns the state that the log in f describes.
-func openStore(f file) (*store, error) {
-	s := &store{log: &log{file: f}, indices: map[string]*index{}, templates: map[string]*template{}}
-	if err := s.log.replay(s.redo); err != nil {
-		return nil, err
+func newStore(db *bbolt.DB) *store {
+	return &store{
+		db:        db,
+		indices:   map[string]*index{},
+		templates: map[string]*template{},
+		scrolls:   map[string]*cursor{},
 	}
-
-	for _, x := range s.indices {
-		x.refresh()
-	}
-	return s, nil
-}
-
-// redo applies a record from the log. It returns false if the record needs an index that does not exist.
-func (s *store) redo(r record, at int64, size int) bool {
-	if c := r.Change; c != nil {
-		if c.Source != "" && s.indices[c.Source] == nil {
-			return false
-		}
-		s.apply(*c)
-		return true
-	}
-
-	x := s.indices[r.Index]
-	if x == nil {
-		return false
-	}
-	x.add(r, at, size)
-	return true
-}
-
-// apply applies a change from the log.
-func (s *store) apply(c change) {
-	for name, d := range c.Indices {
-		switch x := s.indices[name]; {
-		case d == nil:
-			delete(s.indices, name)
-		case x == nil:
-			s.indices[name] = &index{name: name, definition: *d, log: s.log, last: map[string]int32{},
-				entries: map[string]*sortedList[entry]{}, summaries: map[int32]string{},
-				hashes: map[int32][]string{}}
-			if c.Source != "" {
-				s.indices[name].copyWrites(s.indices[c.Source])
-			}
-		default:
-			if x.Manual && !d.Manual {
-				x.refresh()
-			}
-			x.definition = *d
-		}
-	}
-	maps.Copy(s.templates, c.Templates)
-	maps.DeleteFunc(s.templates, func(_ string, t *template) bool { return t == nil })
-}
-
-// update applies the change that decide returns. decide is called with s.mu held.
-func (s *store) update(decide func() (change, error)) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	c, err := decide()
-	if err != nil {
-		return err
-	}
-	return s.change(c)
-}
-
-// change applies a change and returns when it is on disk. The caller holds s.mu.
-func (s *store) change(c change) error {
-	if _, _, err := s.log.append(record{Change: &c}); err != nil {
-		return err
-	}
-	s.apply(c)
-	return s.log.sync()
 }
 
 // define returns the definition of a new index.

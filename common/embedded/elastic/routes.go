@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"gostore/tools/stack"
-
 	"gostore/common/httpd"
 )
 
@@ -127,8 +125,12 @@ func decode(body []byte, into any) error {
 	return nil
 }
 
+// Flavor is the build_flavor of this server. It reports the version number of the real one, because clients check
+// it.
+const Flavor = "go-store embedded"
+
 // node describes this server. It has no path "/", because some builds of the real one have none.
 func (s *Server) node(*call) (any, error) {
-	node := object{"version": "7.17.28", "build_flavor": stack.EmbeddedFlavor}
+	node := object{"version": "7.17.28", "build_flavor": Flavor}
 	return object{"cluster_name": "go-store", "nodes": object{"embedded": node}}, nil
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"iter"
-	"maps"
 	"math"
 	"net/http"
 	"slices"
@@ -29,17 +28,21 @@ func (d *definition) holds(shard int, id string) bool {
 }
 
 // stats returns the history and the last sequence number of each shard.
-func (s *Server) stats(c *call) (any, error) {
-	s.store.mu.Lock()
-	defer s.store.mu.Unlock()
-	x, err := s.store.one(c.PathValue("index"))
-	if err != nil {
-		return nil, err
-	}
+func (s *Server) stats(c *call) (body any, err error) {
+	err = s.store.view(c.PathValue("index"), func(x *snapshot) error {
+		body = x.stats()
+		return nil
+	})
+	return body, err
+}
+
+func (x *snapshot) stats() object {
 	if x.Unassigned {
-		return object{"_shards": object{"total": x.shards(), "successful": 0, "failed": 0}, "indices": object{}}, nil
+		return object{"_shards": object{"total": x.shards(), "successful": 0, "failed": 0}, "indices": object{}}
 	}
-	shards, last := object{}, len(x.writes)-1
+
+	shards := object{}
+	last := x.count() - 1
 	for n := range x.shards() {
 		shards[strconv.Itoa(n)] = []object{{
 			"routing": object{"state": "STARTED", "primary": true, "node": "embedded"},
@@ -48,7 +51,7 @@ func (s *Server) stats(c *call) (any, error) {
 		}}
 	}
 	return object{"_shards": object{"total": x.shards(), "successful": x.shards(), "failed": 0},
-		"indices": object{x.name: object{"shards": shards}}}, nil
+		"indices": object{x.name: object{"shards": shards}}}
 }
 
 // searchShards lists the shards of an index. With the parameter routing, it lists only the one that holds this ID.
@@ -97,40 +100,32 @@ func (c *conditions) addSequence(b between) bool {
 
 func isOpen(bound json.RawMessage) bool { return bound == nil || string(bound) == "null" }
 
-// inSequence yields the visible writes of a shard in a range of sequence numbers.
-func (x *index) inSequence(r *searchRequest) iter.Seq[int32] {
-	hasField := map[int32]bool{}
-	if r.exists != "" {
-		for _, e := range x.entriesFrom(r.exists, "") {
-			hasField[e.seq] = true
-		}
-	}
-
-	return func(yield func(int32) bool) {
-		for before := max(r.above, -1); before < min(r.upTo, int64(x.visible-1)); before++ {
-			seq := int32(before + 1)
-			if r.exists != "" && !hasField[seq] {
-				continue
+// inSequence yields the visible documents of a shard in a range of sequence numbers.
+func (x *snapshot) inSequence(r *searchRequest) iter.Seq[int64] {
+	return func(yield func(int64) bool) {
+		for w := range x.documentsAfter(r.above) {
+			if w.seq > r.upTo {
+				return
 			}
-			if w := &x.writes[seq]; x.sees(seq) && !w.deletes && x.holds(r.shard, w.id) && !yield(seq) {
+
+			hasField := r.exists == "" || slices.Contains(w.Fields, r.exists)
+			if hasField && x.holds(r.shard, w.ID) && !yield(w.seq) {
 				return
 			}
 		}
 	}
 }
 
-// withNumbers returns the visible writes that have one of these sequence numbers, sorted by key.
-func (x *index) withNumbers(numbers []string) (found []int32) {
+// withNumbers returns the visible writes that have one of these sequence numbers.
+func (x *snapshot) withNumbers(numbers []string) (found []int64) {
 	for _, digits := range numbers {
-		seq, err := strconv.Atoi(digits)
-		exists := err == nil && seq >= 0 && seq < len(x.writes)
-		if exists && x.sees(int32(seq)) && !x.writes[seq].deletes {
-			found = append(found, int32(seq))
+		seq, err := strconv.ParseInt(digits, 10, 64)
+		isStored := err == nil && x.writes.get(encodeNumber(seq)) != nil
+		if isStored && x.sees(seq) {
+			found = append(found, seq)
 		}
 	}
-
-	slices.SortFunc(found, x.byKey)
-	return slices.Compact(found)
+	return found
 }
 
 func (s *Server) split(c *call) (any, error) {
@@ -173,15 +168,4 @@ func (s *Server) copyIndex(c *call, allowed func(from, to int) bool) (any, error
 		return made, nil
 	})
 	return object{"acknowledged": true, "shards_acknowledged": true, "index": to}, err
-}
-
-// copyWrites fills a new index. Both indices then refer to the same records of the log.
-func (x *index) copyWrites(from *index) {
-	x.writes, x.removals = slices.Clone(from.writes), slices.Clone(from.removals)
-	x.last, x.summaries = maps.Clone(from.last), maps.Clone(from.summaries)
-	x.all = from.all.clone()
-	for field, list := range from.entries {
-		x.entries[field] = new(list.clone())
-	}
-	x.refresh()
 }

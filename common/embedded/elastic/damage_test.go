@@ -1,0 +1,127 @@
+package elastic
+
+import (
+	"bytes"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/bbolt"
+)
+
+const searchAll = `POST /i/_search {"size":100}`
+
+// smallFile returns a file with some pages of documents, and the response to searchAll.
+func smallFile(t *testing.T) (content []byte, response string) {
+	dir := t.TempDir()
+	s := start(t, dir)
+	s.must(createIndex)
+	for n := range 40 {
+		s.must(`PUT /i/_doc/id-%d {"name":"name-%[1]d","version":1,"blobs":["blob-%[1]d"],"text":"text-%[1]d"}`, n)
+	}
+	s.must("POST /i/_refresh")
+
+	return readFile(t, dir, fileName), s.must(searchAll)
+}
+
+// requireRefused requires that a file is reported as damaged, and stays unchanged.
+func requireRefused(t *testing.T, content []byte) {
+	t.Helper()
+	dir := dirWith(t, fileName, content)
+
+	_, err := Listen("127.0.0.1:0", dir)
+	require.ErrorIs(t, err, errDamaged)
+	require.ErrorContains(t, err, filepath.Join(dir, fileName))
+	require.True(t, bytes.Equal(content, readFile(t, dir, fileName)), "the file has changed")
+}
+
+// TestChangedTextIsRefused damages each table. bbolt itself would notice none of this.
+func TestChangedTextIsRefused(t *testing.T) {
+	good, _ := smallFile(t)
+	for text, changed := range map[string]string{
+		"text-39":     "text-3:",
+		"id-39\x80":   "id-3:\x80",
+		"name-39\x00": "name-3:\x00",
+		"blob-39\x00": "blob-3:\x00",
+		`"Manual"`:    `"Manuel"`,
+	} {
+		require.Contains(t, string(good), text)
+		requireRefused(t, bytes.ReplaceAll(good, []byte(text), []byte(changed)))
+	}
+}
+
+// TestWrongHeaderIsRefused fails if bbolt may fall back to the other header, and so to an older state.
+func TestWrongHeaderIsRefused(t *testing.T) {
+	good, _ := smallFile(t)
+	for _, at := range []int{40, pageSize + 40} {
+		bad := slices.Clone(good)
+		bad[at] ^= 1
+		requireRefused(t, bad)
+	}
+}
+
+// TestShortFileIsRefused fails if an empty file passes for a new store.
+func TestShortFileIsRefused(t *testing.T) {
+	good, _ := smallFile(t)
+	for _, size := range []int{0, 100, 2 * pageSize, 5 * pageSize} {
+		requireRefused(t, good[:size])
+	}
+}
+
+// TestLostPageIsRefusedOrUnused overwrites each page with zeros.
+func TestLostPageIsRefusedOrUnused(t *testing.T) {
+	good, want := smallFile(t)
+	refused := 0
+	for at := 0; at < len(good); at += pageSize {
+		bad := slices.Clone(good)
+		clear(bad[at : at+pageSize])
+
+		server, err := Listen("127.0.0.1:0", dirWith(t, fileName, bad))
+		if err != nil {
+			require.ErrorIs(t, err, errDamaged)
+			refused++
+			continue
+		}
+		require.Equal(t, want, testServer{server, t}.must(searchAll))
+		require.NoError(t, server.Close())
+	}
+	require.Greater(t, refused, 5)
+}
+
+// TestLaterDamageIsAnError changes a document under a running server.
+func TestLaterDamageIsAnError(t *testing.T) {
+	good, _ := smallFile(t)
+	dir := dirWith(t, fileName, good)
+	s := start(t, dir)
+
+	file, err := os.OpenFile(filepath.Join(dir, fileName), os.O_WRONLY, 0)
+	require.NoError(t, err)
+	defer file.Close() // the server reads the page cache
+
+	_, err = file.WriteAt(bytes.ReplaceAll(good, []byte("text-39"), []byte("text-3:")), 0)
+	require.NoError(t, err)
+
+	require.Equal(t, http.StatusInternalServerError, s.send("GET /i/_doc/id-39").Code)
+	require.Equal(t, http.StatusInternalServerError, s.send(searchAll).Code)
+	s.must("GET /i/_doc/id-38")
+}
+
+func TestNewerFileIsRefused(t *testing.T) {
+	dir := t.TempDir()
+	s := start(t, dir)
+	err := s.store.db.Update(func(tx *bbolt.Tx) error { return catalogOf(tx).put([]byte(versionKey), []byte("2")) })
+	require.NoError(t, err)
+	require.NoError(t, s.Close())
+
+	_, err = Listen("127.0.0.1:0", dir)
+	require.ErrorContains(t, err, "use a newer release")
+}
+
+// TestInterruptedCreationIsRepeated has the file that a crash during the first start leaves.
+func TestInterruptedCreationIsRepeated(t *testing.T) {
+	s := start(t, dirWith(t, fileName+".new", []byte("incomplete")))
+	s.must(createIndex)
+}
