@@ -153,6 +153,20 @@ linters:
           files: ["${base-path}/v12/admin/**"]
           allow: [*internal, *format, *trust, *rs, *lock, *es, *cluster, *tenants, *blobs, *journal, *health, gostore/chapter12/admin]
           deny: *layers
+        # It runs the other programs in one process, and knows only their packages app.
+        gostore:
+          list-mode: lax
+          files: ["${base-path}/v12/gostore/**"]
+          allow:
+            - *internal
+            - *trust
+            - *rs
+            - gostore/chapter12/gostore
+            - gostore/chapter12/apiservice/app$
+            - gostore/chapter12/dataservice/app$
+            - gostore/chapter12/maintenance/app$
+            - gostore/chapter12/admin/app$
+          deny: *layers
         # A body goes from a protocol to package objects, and from there to blobs.
         protocols:
           files: ["${base-path}/v12/**", "!${base-path}/v12/apiservice/app/*.go"]
@@ -171,13 +185,13 @@ linters:
           files:
             - "${base-path}/v12/**"
             - "!${base-path}/v12/{internal,format,trust,rs,lock,es,cluster,tenants,blobs,journal,health}/**"
-            - "!${base-path}/v12/{apiservice,dataservice,maintenance,admin}/**"
+            - "!${base-path}/v12/{apiservice,dataservice,maintenance,admin,gostore}/**"
             - "!${base-path}/v12/chapter_test.go"
           deny:
             - pkg: gostore/chapter12
               desc: this directory is neither a layer nor a program; give it a rule in .golangci.yml
         app:
-          files: [$all, "!${base-path}/v12/*/main.go", "!${base-path}/v12/chapter_test.go"]
+          files: [$all, "!${base-path}/v12/*/main.go", "!${base-path}/v12/gostore/app/*.go", "!${base-path}/v12/chapter_test.go"]
           deny:
             - {pkg: gostore/chapter12/apiservice/app$, desc: &app only what starts a program or a whole store imports it}
             - {pkg: gostore/chapter12/dataservice/app$, desc: *app}

@@ -32,3 +32,17 @@ func (e *Env) hosts(address string) httpd.Hosts {
 	names := append(domains, address, e.lookup("LISTEN_ADDRESS"), e.lookup("ADVERTISE_ADDRESS"))
 	return httpd.NewHosts(names...)
 }
+
+// MemoryLimit reads GOMEMLIMIT. The result returns how many bytes the program may use, and applies
+// that limit unless the program shares its process.
+func (e *Env) MemoryLimit() (apply func() (int64, error)) {
+	setting := e.Optional("GOMEMLIMIT",
+		"memory to use, as a whole number of MiB or GiB; 1GiB, or half of the machine or container if less")
+
+	return func() (int64, error) {
+		if e.memory > 0 {
+			return e.memory, nil
+		}
+		return budget.ApplyLimit(setting)
+	}
+}

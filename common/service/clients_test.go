@@ -39,7 +39,7 @@ func TestPortsShareConnections(t *testing.T) {
 	first := env.Address("FIRST", "").Connections()
 
 	require.Same(t, first, env.OptionalAddress("SECOND", "").Authenticated().Connections())
-	require.NotSame(t, first, env.debugAddress().Connections())
+	require.NotSame(t, first, env.DebugAddress().Connections())
 }
 
 // serveOnLoopback serves address until the end of the test. statusFor sends it a request.

@@ -33,9 +33,9 @@ func serveDebug(ctx context.Context, listener net.Listener, stats *metrics.Set, 
 	}
 }
 
-// debugAddress returns DEBUG_ADDRESS. It must be a loopback address, because a profile reveals what
+// DebugAddress returns DEBUG_ADDRESS. It must be a loopback address, because a profile reveals what
 // the process does.
-func (e *Env) debugAddress() Address {
+func (e *Env) DebugAddress() Address {
 	address := e.OptionalAddress("DEBUG_ADDRESS", "loopback host:port for /metrics and /debug/pprof")
 
 	isLoopback := address.host == "localhost" || net.ParseIP(address.host).IsLoopback()

@@ -28,6 +28,7 @@ type Env struct {
 	invalid   []error
 
 	connections *httpd.Connections // the limit that all addresses share
+	memory      int64              // see System
 }
 
 // setting describes a variable for -help.

@@ -65,7 +65,7 @@ func TestDebugAddressMustBeLoopback(t *testing.T) {
 		"127.0.0.1": false, "6060": false,
 	} {
 		env := envOf(map[string]string{"DEBUG_ADDRESS": address})
-		env.debugAddress()
+		env.DebugAddress()
 		require.Equal(t, valid, env.Err() == nil, "%s: %v", address, env.Err())
 	}
 }

@@ -81,7 +81,7 @@ func runService[Settings any](ctx context.Context, sys System, readSettings func
 	run RunFunc[Settings]) error {
 	env := sys.NewEnv()
 	cfg := readSettings(env)
-	debug := env.debugAddress()
+	debug := env.DebugAddress()
 	if err := env.Err(); err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func runService[Settings any](ctx context.Context, sys System, readSettings func
 	}
 
 	stats := metrics.New()
-	log := slog.New(requestid.Logged(slog.NewTextHandler(sys.Stderr, nil)))
+	log := slog.New(requestid.Logged(sys.logHandler()))
 
 	for _, expiry := range env.expiries {
 		stats.CertificateExpiry(expiry.Setting, expiry.Time)
@@ -142,7 +142,7 @@ func printHelp[Settings any](sys System, flags *flag.FlagSet, readSettings func(
 	// An Env remembers what it was asked for. In an empty one, no setting names a file to read.
 	env := NewEnv(func(string) string { return "" })
 	readSettings(env)
-	env.debugAddress()
+	env.DebugAddress()
 
 	var text strings.Builder
 	fmt.Fprintf(&text, "Usage: [SETTING=VALUE ...] %s [FLAG]\n", sys.programName())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -21,6 +22,10 @@ type System struct {
 	Stderr io.Writer
 
 	Network Network
+
+	// A program that shares its process with others gets these from it.
+	Log    slog.Handler // nil for Stderr
+	Memory int64        // bytes; 0 for the limit of the process
 }
 
 // OS returns the System of this process.
@@ -32,6 +37,7 @@ func OS() System {
 func (s System) NewEnv() *Env {
 	env := NewEnv(s.Getenv)
 	env.Network = s.Network
+	env.memory = s.Memory
 	return env
 }
 
@@ -39,6 +45,13 @@ func (s System) NewEnv() *Env {
 func (s System) PrintError(err error) {
 	line := strings.ReplaceAll(err.Error(), "\n", "; ")
 	_, _ = fmt.Fprintln(s.Stderr, "error:", line) // there is no other place to report a failure
+}
+
+func (s System) logHandler() slog.Handler {
+	if s.Log != nil {
+		return s.Log
+	}
+	return slog.NewTextHandler(s.Stderr, nil)
 }
 
 func (s System) programName() string {

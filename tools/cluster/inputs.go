@@ -7,6 +7,8 @@ import (
 	// Packages that services are built from; see showInputs.
 	_ "gostore/common/budget"
 	_ "gostore/common/damage"
+	_ "gostore/common/embedded/broker"
+	_ "gostore/common/embedded/elastic"
 	_ "gostore/common/esreply"
 	_ "gostore/common/files"
 	_ "gostore/common/guard"

@@ -16,19 +16,19 @@ import (
 // bbolt trusts its file. A flipped bit in a key hides a document, and one in a header brings back
 // the state before the last commit. So the server reads the whole file before it uses it.
 
-// errDamaged means that the file is not as the server wrote it.
-var errDamaged = errors.New("is damaged")
+// ErrDamaged means that the file is not as the server wrote it.
+var ErrDamaged = errors.New("is damaged")
 
 // adviceAfterDamage is for the operator.
 const adviceAfterDamage = "Restore the store's directory from a backup, or start an empty store in another " +
 	`directory. In chapter 12, move the file away, start again, and run "gostore-admin recover".`
 
-func damaged(cause any) error { return fmt.Errorf("%w (%v)", errDamaged, cause) }
+func damaged(cause any) error { return fmt.Errorf("%w (%v)", ErrDamaged, cause) }
 
 // openVerified returns the store in a file. If that is damaged, it leaves it unchanged.
 func openVerified(path string) (*store, error) {
 	s, err := openChecked(path)
-	if errors.Is(err, errDamaged) {
+	if errors.Is(err, ErrDamaged) {
 		return nil, fmt.Errorf("%s %w, and was left unchanged. %s", path, err, adviceAfterDamage)
 	}
 	if err != nil {

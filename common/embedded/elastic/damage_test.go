@@ -33,7 +33,7 @@ func requireRefused(t *testing.T, content []byte) {
 	dir := dirWith(t, fileName, content)
 
 	_, err := Listen("127.0.0.1:0", dir)
-	require.ErrorIs(t, err, errDamaged)
+	require.ErrorIs(t, err, ErrDamaged)
 	require.ErrorContains(t, err, filepath.Join(dir, fileName))
 	require.True(t, bytes.Equal(content, readFile(t, dir, fileName)), "the file has changed")
 }
@@ -81,7 +81,7 @@ func TestLostPageIsRefusedOrUnused(t *testing.T) {
 
 		server, err := Listen("127.0.0.1:0", dirWith(t, fileName, bad))
 		if err != nil {
-			require.ErrorIs(t, err, errDamaged)
+			require.ErrorIs(t, err, ErrDamaged)
 			refused++
 			continue
 		}

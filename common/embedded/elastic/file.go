@@ -19,11 +19,21 @@ const (
 	pageSize = 4096 // of bbolt, on every machine
 )
 
+// Exists reports whether a server has kept its data in dir. Otherwise it would start without indices.
+func Exists(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, fileName))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
 // lockDir creates dir if necessary, and locks it until the result is closed.
 func lockDir(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
+	if err := files.SyncDir(filepath.Dir(dir)); err != nil {
+		return nil, err
+	}
+
 	lock, err := os.Open(dir)
 	if err != nil {
 		return nil, err

@@ -162,7 +162,7 @@ func isTorn(tail []byte) bool {
 
 // damagedAt returns the error for the line at an offset. rest has the lines after it.
 func (im *importer) damagedAt(path string, offset int, rest *bufio.Reader) error {
-	damage := fmt.Errorf("%s %w at offset %d, and was left unchanged. %s", path, errDamaged, offset, adviceAfterDamage)
+	damage := fmt.Errorf("%s %w at offset %d, and was left unchanged. %s", path, ErrDamaged, offset, adviceAfterDamage)
 	if !im.hasWrites {
 		return damage // a cut would save nothing, and might remove the index that the data services belong to
 	}

@@ -86,6 +86,21 @@ func Run(ctx context.Context, sys service.System) int {
 	return 1
 }
 
+// CommandIn returns the name of the command in some arguments, such as "account" for "--json account
+// set". It returns "" if they name none, or ask only for help.
+func CommandIn(args []string) string {
+	root := (&admin{}).root()
+	cmd, rest, err := root.Find(withTwoDashes(args))
+	if err != nil || cmd == root || slices.Contains(rest, "--help") || slices.Contains(rest, "-h") {
+		return ""
+	}
+
+	for cmd.Parent() != root {
+		cmd = cmd.Parent()
+	}
+	return cmd.Name()
+}
+
 // withTwoDashes lets -help and -version work as they do for the services. Cobra would read them as
 // one flag per letter.
 func withTwoDashes(args []string) []string {

@@ -65,7 +65,7 @@ type settings struct {
 	uploadAge time.Duration
 	origins   []string
 
-	memoryLimit string
+	memoryLimit func() (int64, error)
 
 	s3Address service.Address
 	s3Domains []string
@@ -97,8 +97,7 @@ func readSettings(env *service.Env) settings {
 	cfg.uploadAge = units.Duration(env, "UPLOAD_AGE", "24h", "how long an idle upload can be resumed")
 	cfg.origins = env.Origins("ALLOWED_ORIGINS", "origins whose web pages may use the store (* for all)")
 
-	cfg.memoryLimit = env.Optional("GOMEMLIMIT",
-		"memory to use, as a whole number of MiB or GiB; 1GiB, or half of the machine or container if less")
+	cfg.memoryLimit = env.MemoryLimit()
 
 	cfg.s3Address = env.OptionalAddress("S3_ADDRESS", "host:port for the S3 API; without it there is none")
 
@@ -153,7 +152,7 @@ func readBuckets(env *service.Env, s3Address service.Address, root accounts.Acco
 }
 
 func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger) error {
-	memoryLimit, err := budget.ApplyLimit(cfg.memoryLimit)
+	memoryLimit, err := cfg.memoryLimit()
 	if err != nil {
 		return err
 	}

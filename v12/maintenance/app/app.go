@@ -37,7 +37,6 @@ import (
 	"gostore/chapter12/maintenance/usage"
 	"gostore/chapter12/tenants/audit"
 	"gostore/chapter12/trust"
-	"gostore/common/budget"
 	"gostore/common/httpd"
 	"gostore/common/metrics"
 	"gostore/common/rabbitmq"
@@ -77,7 +76,7 @@ type settings struct {
 	brokerPrefix string
 
 	elasticsearch es.Config
-	memoryLimit   string
+	memoryLimit   func() (int64, error)
 
 	gc     gc.Config
 	repair repair.Config
@@ -103,8 +102,7 @@ func readSettings(env *service.Env, once bool) settings {
 	cfg.elasticsearch.TLS = cfg.trust.Servers
 	cfg.elasticsearch.Explain = cfg.trust.Explain
 	cfg.elasticsearch.Network = cfg.network
-	cfg.memoryLimit = env.Optional("GOMEMLIMIT",
-		"memory to use, as a whole number of MiB or GiB; 1GiB, or half of the machine or container if less")
+	cfg.memoryLimit = env.MemoryLimit()
 
 	cfg.gc.OrphanAge = units.Duration(env, "ORPHAN_AGE", "1h", "how long a stored or leased shard is safe from removal")
 	cfg.gc.UploadAge = units.Duration(env, "UPLOAD_AGE", "24h", "how long an idle upload can be resumed")
@@ -169,7 +167,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 	broker.Network = cfg.network
 	broker.Explain = cfg.trust.Explain
 
-	memoryLimit, err := budget.ApplyLimit(cfg.memoryLimit)
+	memoryLimit, err := cfg.memoryLimit()
 	if err != nil {
 		return err
 	}

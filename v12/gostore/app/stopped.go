@@ -1,0 +1,106 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"time"
+
+	admin "gostore/chapter12/admin/app"
+)
+
+// Two commands must also work while the server is stopped, because it may not start without them.
+// They start the parts that they need, and serve no clients.
+
+// operateStopped is like operate, for a store that this process has locked.
+func (s *store) operateStopped(ctx context.Context, command string, args []string) (int, error) {
+	if command != "account" && command != "recover" {
+		return 0, fmt.Errorf("the server is not running: start it with: gostore server %s", shellWord(s.dir.Path))
+	}
+	if err := s.dir.Prepare(); err != nil {
+		return 0, err
+	}
+	s.log.out = io.Discard // the command reports what concerns it
+
+	code := 1 // unless the command runs
+	err := s.run(ctx, func(ctx context.Context) error {
+		if err := s.startServers(s.dir.Index()); err != nil {
+			return err
+		}
+		s.startDisks(ctx)
+
+		if command == "account" {
+			s.startJournal(ctx)
+		}
+		code = admin.Run(ctx, s.adminSystem(args))
+		return nil
+	})
+
+	if command == "recover" && errors.Is(err, errIndexLost) {
+		return s.rebuildIndex(ctx, args)
+	}
+	return code, err
+}
+
+// startJournal starts maintenance, so that a change reaches the journal. The server may have longer
+// ages than the defaults, so this one lets no upload or shard expire.
+func (s *store) startJournal(ctx context.Context) {
+	const century = "36500d"
+
+	p := s.maintenance()
+	p.settings["UPLOAD_AGE"] = century
+	p.settings["ORPHAN_AGE"] = century
+	s.startParts(p)
+	s.awaitBriefly(ctx, p)
+}
+
+// rebuildIndex runs the command recover on a new index. That replaces the lost one only when it is
+// complete, so the server keeps refusing to start after a dry run, a failure or a crash.
+func (s *store) rebuildIndex(ctx context.Context, args []string) (int, error) {
+	if err := os.RemoveAll(s.dir.NewIndex()); err != nil {
+		return 0, err
+	}
+
+	code := 1 // unless the command runs
+	isRebuilt := false
+	err := s.run(ctx, func(ctx context.Context) (err error) {
+		if err := s.startServers(s.dir.NewIndex()); err != nil {
+			return err
+		}
+		s.startDisks(ctx)
+
+		code = admin.Run(ctx, s.adminSystem(args))
+		if code == 0 {
+			isRebuilt, err = s.hasMetadata(ctx)
+		}
+		return err
+	})
+	if err != nil || !isRebuilt {
+		return code, errors.Join(err, os.RemoveAll(s.dir.NewIndex()))
+	}
+
+	kept, err := s.dir.ReplaceIndex()
+	if kept != "" {
+		_, _ = fmt.Fprintf(s.sys.Stderr, "the damaged index is kept in %s: remove it when the store works\n", kept)
+	}
+	return code, err
+}
+
+// hasMetadata reports whether Elasticsearch has the index of the versions.
+func (s *store) hasMetadata(ctx context.Context) (bool, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodHead, s.getenv("ES_SERVER")+"/metadata", nil)
+	if err != nil {
+		return false, err
+	}
+
+	transport := &http.Transport{DialContext: s.network.Dial, DisableKeepAlives: true}
+	client := http.Client{Transport: transport, Timeout: time.Minute}
+	response, err := client.Do(request)
+	if err != nil {
+		return false, err
+	}
+	return response.StatusCode == http.StatusOK, response.Body.Close()
+}

@@ -1,0 +1,207 @@
+package app
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"gostore/chapter12/gostore/storedir"
+	"gostore/chapter12/internal/task"
+	"gostore/common/embedded/broker"
+	"gostore/common/embedded/elastic"
+	"gostore/common/service"
+)
+
+// partTimeout is how long a start waits for parts that clients can do without. A data service that is
+// not healthy by then may be full or read-only, and can still serve reads.
+const partTimeout = 10 * time.Second
+
+// errIndexLost means that the index is missing or damaged.
+var errIndexLost = errors.New("rebuild it from the journal on the disks")
+
+// store starts and stops the parts of the store in a directory.
+type store struct {
+	sys     service.System
+	cfg     settings
+	dir     *storedir.Dir
+	network service.Network
+	log     *logger
+	key     string // ACCOUNTS_KEY
+	reserve string // DISK_RESERVE
+
+	// Only during run.
+	fail  context.CancelCauseFunc
+	stops []func() error // in the order of the starts
+}
+
+func newStore(sys service.System, cfg settings, dir *storedir.Dir) (*store, error) {
+	s := &store{sys: sys, cfg: cfg, dir: dir, network: newNetwork(dir, sys.Network)}
+	s.log = &logger{out: sys.Stderr}
+
+	s.reserve = sys.Getenv("DISK_RESERVE")
+	if s.reserve != "" {
+		return s, nil
+	}
+
+	var err error
+	s.reserve, err = defaultReserve(dir.Path)
+	return s, err
+}
+
+// command returns how the operator's commands begin.
+func (s *store) command() string { return "gostore admin " + shellWord(s.dir.Path) }
+
+// loadKey sets s.key. It creates a key only for a new store: any other could not open its accounts.
+func (s *store) loadKey() (err error) {
+	s.key = s.sys.Getenv("ACCOUNTS_KEY")
+	if s.key != "" {
+		return nil
+	}
+
+	if s.dir.IsNew() {
+		if err := s.dir.CreateKey(); err != nil {
+			return err
+		}
+	}
+
+	s.key, err = s.dir.ReadKey()
+	if err != nil {
+		return fmt.Errorf("the store's key is missing or damaged (%w): restore that file, or set ACCOUNTS_KEY. "+
+			`If it is lost for good, see "The key is lost" in docs/server.md`, err)
+	}
+	return nil
+}
+
+// run calls work, which starts parts. The context of work also ends if one of them does. Afterwards
+// run stops them in reverse order, so the journal's last round follows the last write.
+func (s *store) run(ctx context.Context, work func(context.Context) error) error {
+	running, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	s.fail = fail
+
+	err := work(running)
+	switch {
+	case ctx.Err() != nil:
+		err = nil // the user has asked for the end
+	case running.Err() != nil:
+		err = context.Cause(running)
+	}
+
+	var stopErrs []error
+	for _, stop := range slices.Backward(s.stops) {
+		stopErrs = append(stopErrs, stop())
+	}
+	s.stops = nil
+
+	if err != nil {
+		return err // the others may only repeat it
+	}
+	return errors.Join(stopErrs...)
+}
+
+// startServers starts the broker, and Elasticsearch on a directory. The error may wrap errIndexLost.
+func (s *store) startServers(indexDir string) error {
+	// Elasticsearch would create an empty index.
+	if indexDir == s.dir.Index() && !s.dir.IsNew() && !elastic.Exists(indexDir) {
+		return s.indexIs("missing")
+	}
+
+	forIndex, err := s.network.ListenTCP(innerAddress(indexPort))
+	if err != nil {
+		return err
+	}
+	index, err := elastic.Serve(forIndex, indexDir)
+	if errors.Is(err, elastic.ErrDamaged) {
+		return s.indexIs("damaged")
+	}
+	if err != nil {
+		return err
+	}
+	s.stops = append(s.stops, index.Close)
+
+	forBroker, err := s.network.ListenTCP(innerAddress(brokerPort))
+	if err != nil {
+		return err
+	}
+	s.stops = append(s.stops, broker.Serve(forBroker).Close)
+	return nil
+}
+
+func (s *store) indexIs(state string) error {
+	return fmt.Errorf("the index in %s is %s: %w with: %s recover", s.dir.Index(), state, errIndexLost, s.command())
+}
+
+// startDisks starts the data services, and waits for them, so that the first PUT gets all six.
+func (s *store) startDisks(ctx context.Context) {
+	disks := s.dataServices()
+	s.startParts(disks...)
+	s.awaitBriefly(ctx, disks...)
+}
+
+// startParts starts parts that stop together.
+func (s *store) startParts(parts ...part) {
+	group := service.NewGroup(context.Background())
+	errs := make([]error, len(parts))
+
+	for i, p := range parts {
+		group.Go(func(ctx context.Context) {
+			err := s.runPart(ctx, p)
+			if ctx.Err() == nil {
+				s.fail(fmt.Errorf("%s has ended: %w", p.name, err))
+				return
+			}
+			errs[i] = err
+		})
+	}
+
+	s.stops = append(s.stops, func() error {
+		group.Stop()
+		return errors.Join(errs...)
+	})
+}
+
+// runPart returns the error that a part prints as a program. That ends without one only if ctx is done.
+func (s *store) runPart(ctx context.Context, p part, flags ...string) error {
+	var output bytes.Buffer
+	sys := s.systemOf(p, flags...)
+	sys.Stdout = io.Discard
+	sys.Stderr = &output
+
+	if p.main(ctx, sys) != 0 {
+		return errors.New(reasonIn(output.String()))
+	}
+	return nil
+}
+
+// reasonIn returns the error that a program has printed.
+func reasonIn(output string) string {
+	return strings.TrimPrefix(strings.TrimSpace(output), "error: ")
+}
+
+// awaitBriefly is like awaitHealthy, but gives up after partTimeout.
+func (s *store) awaitBriefly(ctx context.Context, parts ...part) {
+	ctx, cancel := context.WithTimeout(ctx, partTimeout)
+	defer cancel()
+
+	_ = s.awaitHealthy(ctx, parts...) // their logs say what is wrong
+}
+
+// awaitHealthy waits until each part has been healthy, or ctx is done.
+func (s *store) awaitHealthy(ctx context.Context, parts ...part) error {
+	const pause = 50 * time.Millisecond
+
+	for _, p := range parts {
+		for s.runPart(ctx, p, "-health") != nil {
+			task.Sleep(ctx, pause)
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+		}
+	}
+	return nil
+}
