@@ -20,6 +20,8 @@
 //	go run ./tools/bench -recover 1000000 v12     the lag of the journal, and a recovery of a million documents
 //	go run ./tools/bench -scale 200000,2000000 v12   CPU time of listings and passes; see .ci/scale.sh
 //	go run ./tools/bench -idle servers v12 minio   CPU time and written bytes of a day without clients
+//	go run ./tools/bench -jobs all server:v12 minio-1 minio-6   "gostore server", and MinIO in one process
+//	go run ./tools/bench -versions 100000,1000000 server:v12   its memory, start and listings at these sizes
 //	go run ./tools/bench http://localhost:9000    an S3 endpoint
 //
 // For an S3 endpoint, set the account in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
@@ -29,6 +31,7 @@
 // run at the same time and are measured in turns, so that other activity on the machine affects both. The output is
 // Markdown. docs/performance.md describes the method and how to read the output.
 //
+// The targets minio-6 and minio-1 are one process of MinIO, on six directories and on one.
 // The target servers is RabbitMQ and Elasticsearch without a store. Only -idle takes it.
 //
 // From chapter 9 on, the load get reads through a second API service, whose cache does not know the objects.
@@ -106,6 +109,8 @@ type options struct {
 	congestion string  // of TCP on the links
 	links      *links  // run creates them; nil on loopback
 
+	versions []int // numbers of objects in "gostore server"
+
 	nights string // directory to copy, or empty
 
 	idle   bool
@@ -124,7 +129,7 @@ func parse(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.Usage = func() {
 		const usage = "usage: bench [flags] TARGET…, " +
-			"each a chapter's directory, s3: and a chapter's directory, minio, seaweedfs, or the URL of an S3 endpoint"
+			"each a chapter's directory, perhaps after s3: or server:, or minio, minio-6, minio-1, seaweedfs, or the URL of an S3 endpoint"
 		fmt.Fprintln(flags.Output(), usage) //nolint:errcheck // there is no place to report it
 		flags.PrintDefaults()
 	}
@@ -170,6 +175,8 @@ func parse(args []string) (o options, err error) {
 	})
 	flags.Func("grow", "`list` of numbers of objects that are there already, like 1000,100000: measure with each",
 		listOf(&o.grow, parseCount))
+	flags.Func("versions", "measure a store in one process instead, for a `list` of numbers of objects",
+		listOf(&o.versions, parseCount))
 	flags.IntVar(&o.list, "list", 0, "list a bucket with this `number` of objects instead")
 	flags.IntVar(&o.restore, "restore", 0, "replace a disk in a store with this `number` of objects instead")
 	flags.Func("pass", "measure a pass of maintenance instead, for a `list` of numbers of objects",
@@ -209,6 +216,10 @@ func (o options) check() error {
 	switch {
 	case len(o.targets) == 0:
 		return errors.New("no target: see -h")
+	case len(o.versions) > 0 && (len(o.targets) != 1 || !isServer(o.targets[0])):
+		return errors.New("-versions takes one target, such as server:v12")
+	case len(o.versions) > 0 && (!ascending(o.versions) || o.versions[0] < 3*pageKeys):
+		return fmt.Errorf("-versions: at least %d objects, and more each time", 3*pageKeys)
 	case len(o.jobs) > 0 && len(o.grow)+o.list+o.withMaintenance() > 0:
 		return errors.New("-jobs takes no other measurement")
 	case len(o.jobs) > 0 && (o.text || o.unsigned):
@@ -322,6 +333,8 @@ func run(ctx context.Context, o options, w io.Writer) (err error) {
 	r := newReport(o.args)
 	r.writeHead(w)
 	switch {
+	case len(o.versions) > 0:
+		err = measureSizes(ctx, o, dir, w)
 	case len(o.jobs) > 0:
 		err = r.measureJobs(ctx, o, dir, w)
 	case o.link > 0:

@@ -15,14 +15,20 @@ import (
 	"gostore/tools/cluster"
 )
 
-// startMinIO starts MinIO with six drives, for four data and two parity shards. On loopback each
-// drive has its own process, and with links each machine.
-func startMinIO(ctx context.Context, dir string, o options) (*target, error) {
+// MinIO in one process, on six directories or on one. The latter has no parity.
+const (
+	minioOnSix = "minio-6"
+	minioOnOne = "minio-1"
+)
+
+// startMinIO starts MinIO. The name minio has six drives, for four data and two parity shards. On
+// loopback each drive has its own process, and with links each machine.
+func startMinIO(ctx context.Context, name, dir string, o options) (*target, error) {
 	p, err := newPeer("-minio", o.minio)
 	if err != nil {
 		return nil, err
 	}
-	t, err := startDrives(ctx, p, dir, o)
+	t, err := startDrives(ctx, p, name, dir, o)
 	if err == nil {
 		err = t.checkSync(ctx, dir)
 	}
@@ -33,10 +39,17 @@ func startMinIO(ctx context.Context, dir string, o options) (*target, error) {
 	return t, nil
 }
 
-func startDrives(ctx context.Context, p *peer, dir string, o options) (*target, error) {
+func startDrives(ctx context.Context, p *peer, name, dir string, o options) (*target, error) {
 	m, err := newMinIOSetup(p, dir, o)
 	if err != nil {
 		return nil, err
+	}
+
+	if name == minioOnSix || name == minioOnOne {
+		m.addresses = m.addresses[:1]
+	}
+	if name == minioOnOne {
+		m.drives = m.drives[:1]
 	}
 
 	nodes := make([]*cluster.Process, len(m.addresses))
@@ -47,9 +60,9 @@ func startDrives(ctx context.Context, p *peer, dir string, o options) (*target, 
 		}
 	}
 
-	about := fmt.Sprintf("%d processes with %d drives in all, EC:%d; %s", len(nodes), dataServices, parityShards,
+	about := fmt.Sprintf("%d processes with %d drives in all, EC:%d; %s", len(nodes), len(m.drives), m.parity(),
 		versionOf(ctx, p.program, "--version"))
-	t := &target{name: "minio", about: about, drives: m.drives}
+	t := &target{name: name, about: about, drives: m.drives}
 	if len(nodes) == dataServices {
 		t.stoppable = nodes[dataServices-stoppedServices:]
 	}
@@ -105,12 +118,17 @@ func newMinIOSetup(p *peer, dir string, o options) (*minioSetup, error) {
 	return m, errors.Join(certErr, keyErr)
 }
 
+func (m *minioSetup) parity() int { return min(parityShards, len(m.drives)-1) }
+
 // node returns process number i.
 func (m *minioSetup) node(i int) cluster.Program {
 	args := []string{"server", "--address", m.addresses[i]}
 	for n, drive := range m.drives {
 		owner := m.addresses[n%len(m.addresses)]
-		args = append(args, m.o.scheme()+"://"+owner+drive)
+		if len(m.addresses) > 1 {
+			drive = m.o.scheme() + "://" + owner + drive
+		}
+		args = append(args, drive)
 	}
 
 	name := fmt.Sprintf("minio-%d", i+1)
@@ -119,7 +137,7 @@ func (m *minioSetup) node(i int) cluster.Program {
 		Env: []string{
 			"HOME=" + m.dir,
 			"MINIO_ROOT_USER=" + m.user, "MINIO_ROOT_PASSWORD=" + m.password,
-			fmt.Sprintf("MINIO_STORAGE_CLASS_STANDARD=EC:%d", parityShards),
+			fmt.Sprintf("MINIO_STORAGE_CLASS_STANDARD=EC:%d", m.parity()),
 			"MINIO_BROWSER=off", "MINIO_UPDATE=off",
 			"MINIO_ROOTDRIVE_THRESHOLD_SIZE=1B", // otherwise MinIO refuses drives on the disk of the root directory
 			"_MINIO_SERVER_LOCAL=" + m.addresses[i],

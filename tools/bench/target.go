@@ -42,6 +42,8 @@ type target struct {
 
 	api, maintenance *cluster.Process // of a chapter; maintenance runs only where it is measured
 
+	server *oneProcess // only for "gostore server"
+
 	simulation *simulation // only for -scale
 
 	healthChecks []healthCheck // those of deploy/compose.yaml; none for other stores
@@ -49,16 +51,18 @@ type target struct {
 	admin func(ctx context.Context, args ...string) *cluster.Cmd // nil without a journal
 }
 
-// openTarget starts a store or connects to a running one. name is the directory of a chapter, "minio", "seaweedfs",
-// "servers", or the URL of an S3 endpoint. A started store keeps its data in dir. The caller closes the target.
+// openTarget starts a store or connects to a running one. name is one of those in the
+// documentation of this command. A started store keeps its data in dir. The caller closes the target.
 func openTarget(ctx context.Context, name, dir string, o options) (*target, error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	switch {
 	case strings.Contains(name, "://"):
 		return openEndpoint(ctx, name, o)
-	case name == "minio":
-		return startMinIO(ctx, dir, o)
+	case name == "minio" || name == minioOnSix || name == minioOnOne:
+		return startMinIO(ctx, name, dir, o)
+	case isServer(name):
+		return startServer(ctx, name, dir, o)
 	case name == "seaweedfs":
 		return startSeaweedFS(ctx, dir, o)
 	case name == "servers":
