@@ -129,6 +129,25 @@ func TestListingReadsLittleOfWhatItSkips(t *testing.T) {
 	require.Less(t, cost.outlines.Load(), int64(maxKeys+5*buckets.PageSize))
 }
 
+// TestListingSkipsFoldersOfSomeHundredKeys has folders of which several fit into one page of
+// outlines. Reading them all would make a listing as slow as the bucket is large.
+func TestListingSkipsFoldersOfSomeHundredKeys(t *testing.T) {
+	const folders, keysEach = 16, 400
+	indexURL := startIndex(t)
+	proxyURL, setFault := gate.HTTP(t, indexURL)
+	store := newTestStoreAt(t, proxyURL)
+	bulkLoad(t, indexURL, "null", namesInFolders("photos", folders, keysEach)...)
+
+	var cost listCost
+	setFault(cost.count)
+	all := listing{bucket: "photos", delimiter: "/", limit: maxKeys, onlyCurrent: true}
+	items, _, err := store.listPage(t.Context(), all, es.Position{})
+
+	require.NoError(t, err)
+	require.Len(t, items, folders)
+	require.Less(t, cost.outlines.Load(), int64(folders*keysEach/2))
+}
+
 // TestListingFetchesNoEndedUploads checks that the uploads since the last sweep cost no documents,
 // and that skipping them hides no open upload, whichever version a page ends with.
 func TestListingFetchesNoEndedUploads(t *testing.T) {

@@ -22,6 +22,9 @@ const (
 	maxSkim = 2000
 )
 
+// searchCost is about how many outlines take as long as one more search.
+const searchCost = 256
+
 // Selection says which versions a listing needs.
 type Selection struct {
 	Prefix      string
@@ -126,10 +129,10 @@ func (s *skimmer) nextSkimSize(skimmed int, chosen choice) int {
 	switch {
 	case chosen.examined > 1 && len(chosen.outlines) == skimmed: // nothing was skipped
 		return min(s.fetchSize(), maxSkim)
+	case skimmed >= searchCost*max(chosen.examined, 1): // a search for each entry is cheaper
+		return minSkim
 	case chosen.examined > 1:
 		return maxSkim
-	case s.skimSize == maxSkim:
-		return minSkim
 	default:
 		return min(2*s.skimSize, maxSkim)
 	}
