@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -156,9 +157,11 @@ func adminCountsUsage(t *testing.T, s *suite.Store) {
 	run(t, s, yes(`(?s)1000 versions read.*photos +1200 +12 KiB +2 +20 B`), "usage")
 	out, err := s.Cluster.Admin(t.Context(), "usage", "--json").Output()
 	require.NoError(t, err)
+	total := regexp.MustCompile(`,"store":{"uploadedBytes":12040,[^}]*}`)
+	require.Regexp(t, total, string(out))
 	require.JSONEq(t, `{
 		"":       {"objects": 2, "bytes": 20, "oldVersions": 0, "oldBytes": 0, "uploads": 0, "uploadBytes": 0},
 		"empty":  {"objects": 0, "bytes": 0, "oldVersions": 0, "oldBytes": 0, "uploads": 0, "uploadBytes": 0},
 		"photos": {"objects": 1200, "bytes": 12000, "oldVersions": 2, "oldBytes": 20, "uploads": 0, "uploadBytes": 0}
-	}`, string(out))
+	}`, total.ReplaceAllString(string(out), ""))
 }

@@ -60,6 +60,7 @@ func Tests() []suite.Test {
 		{Name: "OneMachineHasWrongClock", Run: oneMachineHasWrongClock, Needs: suite.OwnStore},
 		{Name: "StatusAfterPowerFailure", Run: statusAfterPowerFailure, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminCountsUsage", Run: adminCountsUsage, Needs: suite.OwnStore | suite.Simulated},
+		{Name: "UsageMeasuresDisks", Run: usageMeasuresDisks, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminChangesAreLogged", Run: adminChangesAreLogged, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminRecordsWait", Run: adminRecordsWait, Needs: suite.OwnStore | suite.Simulated},
 		{Name: "AdminPauses", Run: adminPauses, Needs: suite.OwnStore | suite.Simulated},

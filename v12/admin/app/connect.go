@@ -18,6 +18,7 @@ import (
 	"gostore/chapter12/cluster/gate"
 	"gostore/chapter12/cluster/heartbeat"
 	"gostore/chapter12/cluster/members"
+	"gostore/chapter12/es"
 	"gostore/chapter12/rs"
 	"gostore/chapter12/tenants/buckets"
 	"gostore/common/httpd"
@@ -51,11 +52,7 @@ func (a *admin) connect(ctx context.Context) (*connection, error) {
 	broker.Store = metadata.StoreID
 
 	quiet := slog.New(slog.DiscardHandler)
-	dataClient := objectstream.NewClient(a.trust.Peers)
-	dataClient.IsPlain = a.trust.IsPlain
-	dataClient.Dial = a.env.Network.Dial
-	dataClient.Store = metadata.StoreID
-
+	dataClient := a.newDataClient(metadata)
 	shardClient, err := erasure.NewClient(dataClient.WithReserve(objectstream.HalfReserve), quiet)
 	if err != nil {
 		metadata.Close()
@@ -87,6 +84,15 @@ func (a *admin) connect(ctx context.Context) (*connection, error) {
 		return nil, err
 	}
 	return c, nil
+}
+
+// newDataClient returns a client for the data services of the store with this index.
+func (a *admin) newDataClient(metadata *es.Client) *objectstream.Client {
+	client := objectstream.NewClient(a.trust.Peers)
+	client.IsPlain = a.trust.IsPlain
+	client.Dial = a.env.Network.Dial
+	client.Store = metadata.StoreID
+	return client
 }
 
 // await waits for the heartbeats, and returns an error unless versions may be changed.

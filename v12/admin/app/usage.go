@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
@@ -29,6 +30,9 @@ type bucketUsage struct {
 	OldBytes    uint64 `json:"oldBytes"`
 	Uploads     uint64 `json:"uploads"` // begun, but neither completed nor ended
 	UploadBytes uint64 `json:"uploadBytes"`
+
+	// Only noBucket has it. Beside the buckets, a script would take it for one of them.
+	Store *footprint `json:"store,omitempty"`
 }
 
 // storeUsage has the usage of each bucket, and of noBucket.
@@ -44,10 +48,10 @@ func (u storeUsage) of(objectName string) *bucketUsage {
 }
 
 func (a *admin) usageCommand() *cobra.Command {
-	return newCommand("usage", "Count objects and bytes by bucket", noArgs, a.runUsage)
+	return newCommand("usage", "Count objects and bytes by bucket, and the space on the disks", noArgs, a.runUsage)
 }
 
-// runUsage prints the objects and bytes of each bucket.
+// runUsage prints the objects and bytes of each bucket, and what the store takes on the disks.
 func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
 	metadata, err := a.openMetadata()
 	if err != nil {
@@ -59,15 +63,54 @@ func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 
-	byBucket, err := a.countUsage(cmd.Context(), metadata)
+	var total *footprint
+	var measuring sync.WaitGroup
+	ctx, cancel := context.WithCancel(cmd.Context())
+	defer measuring.Wait()
+	defer cancel()
+	measuring.Go(func() { total = a.measureDisks(ctx, metadata) })
+
+	byBucket, err := a.countUsage(ctx, metadata)
 	if err != nil {
 		return err
 	}
 
+	measuring.Wait()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+
+	total.UploadedBytes = byBucket.sum()
+	byBucket[noBucket].Store = total
+	return a.printUsage(byBucket)
+}
+
+// printUsage prints the totals to standard error. Scripts read the table, and compare two of them,
+// but the disks change even while no client writes.
+func (a *admin) printUsage(byBucket storeUsage) error {
+	if err := a.print(byBucket, byBucket.describe()...); err != nil || a.asJSON {
+		return err
+	}
+
+	_, err := fmt.Fprintf(a.stderr, "\n%s\n", strings.Join(byBucket[noBucket].Store.describe(), "\n"))
+	return err
+}
+
+// sum returns the bytes of all objects, old versions and open uploads.
+func (u storeUsage) sum() uint64 {
+	var bytes uint64
+	for _, usage := range u {
+		bytes += usage.Bytes + usage.OldBytes + usage.UploadBytes
+	}
+	return bytes
+}
+
+// describe returns a table with a row for each bucket.
+func (u storeUsage) describe() []string {
 	lines := []string{"BUCKET\tOBJECTS\tSIZE\tOLD VERSIONS\tOLD SIZE\tOPEN UPLOADS\tUPLOADED"}
-	names := slices.Sorted(maps.Keys(byBucket))
+	names := slices.Sorted(maps.Keys(u))
 	for _, name := range names {
-		usage := byBucket[name]
+		usage := u[name]
 		if name == noBucket {
 			name = "(no bucket)"
 		}
@@ -78,7 +121,7 @@ func (a *admin) runUsage(cmd *cobra.Command, _ []string) error {
 			usage.Uploads, humanize.IBytes(usage.UploadBytes))
 		lines = append(lines, line)
 	}
-	return a.print(byBucket, lines...)
+	return lines
 }
 
 // countUsage reads all versions, and adds them up by bucket. Its memory grows only with the number

@@ -190,6 +190,7 @@ func run(ctx context.Context, cfg settings, stats *metrics.Set, log *slog.Logger
 		"maintenance": maintenance.WithStatus(onShards, fileStore, disk, steady),
 		"counter":     httpd.Routine(counterHandler, http.MethodGet, http.MethodPatch),
 		"used":        httpd.Routine(maintenance.Used(cfg.root), http.MethodGet),
+		"footprint":   maintenance.Footprint(cfg.root, dir),
 		"pointer":     httpd.Routine(maintenance.Pointer(cfg.root, dir), http.MethodGet),
 		"join":        maintenance.Join(diskGuard.DiskID()),
 	}
