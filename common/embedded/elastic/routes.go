@@ -49,6 +49,7 @@ func (s *Server) routes() http.Handler {
 		{"POST /{index}/_bulk", "pipeline=_none", s.bulk},
 		{"GET /_mget", "", s.mget},
 		{"POST /{index}/_search_shards", "routing", s.searchShards},
+		{"POST /{index}/_count", "", s.countDocuments},
 		{"POST /{index}/_refresh", "", s.refresh},
 		{"POST /{index}/_search", "allow_partial_search_results preference seq_no_primary_term=true scroll=15m",
 			s.search},

@@ -43,6 +43,7 @@ func testElasticsearch(t *testing.T, url string) {
 	t.Run("Cluster", func(t *testing.T) { describesCluster(t, newElasticsearch(t, url)) })
 	t.Run("Durability", func(t *testing.T) { durability(t, newElasticsearch(t, url)) })
 	t.Run("Shards", func(t *testing.T) { shards(t, newElasticsearch(t, url)) })
+	t.Run("Counts", func(t *testing.T) { counts(t, newElasticsearch(t, url)) })
 	t.Run("Unassigned", func(t *testing.T) { unassigned(t, newElasticsearch(t, url)) })
 	t.Run("References", func(t *testing.T) { references(t, newElasticsearch(t, url)) })
 	t.Run("RefreshComesByItself", func(t *testing.T) { refreshComesByItself(t, newElasticsearch(t, url)) })
@@ -137,7 +138,7 @@ func refusesTheRest(t *testing.T, e *elasticsearch) {
 	e.send(t, `PUT /@a {"mappings":{"properties":{"name":{"type":"keyword"},"version":{"type":"long"},`+
 		`"t":{"type":"text"}}}}`)
 	for _, line := range []string{
-		`GET /_cat/indices`, `PUT /@a/_settings {"index.codec":"x"}`, `POST /@a/_pit`, `POST /@a/_count`,
+		`GET /_cat/indices`, `PUT /@a/_settings {"index.codec":"x"}`, `POST /@a/_pit`, `POST /@a/_count {"query":{}}`,
 		`POST /@a/_search {"aggs":{}}`, `POST /@a/_search {"query":{"range":{"version":{"gt":1}}}}`,
 		`POST /@a/_search {"query":{"term":{"t":"x"}}}`, `POST /@a/_search {"query":{"range":{"name":{"from":"a"}}}}`,
 		`POST /@a/_search {"from":1}`, `POST /@a/_search {"_source":["t"]}`, `POST /@a/_search {"sort":[{"t":"asc"}]}`,
