@@ -144,6 +144,13 @@ func (c *Client) CountVersions(ctx context.Context) (int64, error) {
 	return found.TotalHits(), nil
 }
 
+// CountDocuments returns how many documents the index had at its last refresh. Nearly all are versions
+// and tombstones. Unlike CountVersions, it visits none of them.
+func (c *Client) CountDocuments(ctx context.Context) (int64, error) {
+	count, err := c.slow.Count(c.index).Do(ctx)
+	return count, convertError("count the documents", err)
+}
+
 // Cursors has a Cursor for each index that lists blobs, by the index's name.
 type Cursors map[string]Cursor
 

@@ -37,6 +37,7 @@ type admin struct {
 	log    *slog.Logger
 	stdout io.Writer
 	stderr io.Writer
+	single *Single // nil in a store of several programs
 
 	// The global flags.
 	asJSON             bool
@@ -52,13 +53,22 @@ type admin struct {
 
 // Run runs the command in the arguments of sys, and returns its exit code.
 func Run(ctx context.Context, sys service.System) int {
+	return run(ctx, sys, nil)
+}
+
+func run(ctx context.Context, sys service.System, single *Single) int {
+	if sys.Log == nil {
+		sys.Log = slog.NewTextHandler(sys.Stderr, nil)
+	}
+
 	env := sys.NewEnv()
 	a := &admin{
 		env:         env,
 		trust:       trust.Read(env), // commands that need it check env.Err
-		log:         slog.New(slog.NewTextHandler(sys.Stderr, nil)),
+		log:         slog.New(sys.Log),
 		stdout:      sys.Stdout,
 		stderr:      sys.Stderr,
+		single:      single,
 		record:      newRecord(sys),
 		everySecond: rate.Sometimes{Interval: time.Second},
 	}
@@ -68,6 +78,10 @@ func Run(ctx context.Context, sys service.System) int {
 	root.SetIn(sys.Stdin)
 
 	err := root.ExecuteContext(ctx)
+	if err != nil && !errors.Is(err, errNo) && !errors.Is(err, a.unavailable()) {
+		err = errors.New(a.reword(err.Error()))
+	}
+
 	a.endChange(ctx, err)
 	if err == nil {
 		return 0
@@ -87,15 +101,27 @@ func Run(ctx context.Context, sys service.System) int {
 }
 
 // CommandIn returns the name of the command in some arguments, such as "account" for "--json account
-// set". It returns "" if they name none, or ask only for help.
+// set". It returns "" if they name none, have an invalid flag, or ask only for help.
 func CommandIn(args []string) string {
-	root := (&admin{}).root()
-	cmd, rest, err := root.Find(withTwoDashes(args))
-	if err != nil || cmd == root || slices.Contains(rest, "--help") || slices.Contains(rest, "-h") {
+	cmd, rest, err := (&admin{}).root().Find(withTwoDashes(args))
+	if err != nil {
 		return ""
 	}
 
-	for cmd.Parent() != root {
+	cmd.InitDefaultHelpFlag()
+	if cmd.ParseFlags(rest) != nil || cmd.Flag("help").Value.String() == "true" {
+		return ""
+	}
+	return topName(cmd)
+}
+
+// topName returns the first word of a command, or "" for the root.
+func topName(cmd *cobra.Command) string {
+	if !cmd.HasParent() {
+		return ""
+	}
+
+	for cmd.Parent().HasParent() {
 		cmd = cmd.Parent()
 	}
 	return cmd.Name()
@@ -123,13 +149,14 @@ func (a *admin) start(cmd *cobra.Command, _ []string) error {
 	}
 
 	a.hasStarted = true
-	return nil
+	return a.checkAvailable(cmd)
 }
 
 // root returns the command admin, with its flags and all subcommands.
 func (a *admin) root() *cobra.Command {
 	root := &cobra.Command{
-		Use:               "gostore-admin",
+		Use:               programName,
+		Annotations:       map[string]string{cobra.CommandDisplayNameAnnotation: a.command()},
 		Long:              "Operates a store. Set ACCOUNTS_KEY, ES_*, RABBITMQ_* and TLS_* as for its services.",
 		Version:           service.Version(),
 		PersistentPreRunE: a.start,
@@ -144,8 +171,10 @@ func (a *admin) root() *cobra.Command {
 
 	flags := root.PersistentFlags()
 	flags.BoolVar(&a.asJSON, "json", false, "print the result as JSON")
-	flags.StringVar(&a.maintenanceAddress, "maintenance", "",
-		"ask the maintenance program at `HOST:PORT`, instead of the active one")
+	if a.single == nil {
+		flags.StringVar(&a.maintenanceAddress, "maintenance", "",
+			"ask the maintenance program at `HOST:PORT`, instead of the active one")
+	}
 
 	root.AddCommand(a.statusCommands()...)
 	root.AddCommand(a.stopCommand())
@@ -172,6 +201,10 @@ func (a *admin) root() *cobra.Command {
 		case "help":
 			cmd.Args = checkTopic
 		}
+	}
+
+	if a.single != nil {
+		a.single.adaptCommands(root)
 	}
 	return root
 }

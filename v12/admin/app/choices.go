@@ -59,7 +59,7 @@ func flagsForJournal(found *journal.Recovery) []string {
 // commandWith returns the command line with these flags, and with those of this run that apply to
 // either choice.
 func (r *recovery) commandWith(flags ...string) string {
-	words := append([]string{"gostore-admin", "recover"}, flags...)
+	words := append([]string{r.command(), "recover"}, flags...)
 	if r.keepPublic {
 		words = append(words, "--keep-public")
 	}

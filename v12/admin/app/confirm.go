@@ -19,9 +19,12 @@ import (
 
 // confirmCommands returns the commands that end a wait with which the store protects its objects.
 func (a *admin) confirmCommands() []*cobra.Command {
+	var store string
+	run := func(cmd *cobra.Command, args []string) error { return a.runConfirmDate(cmd, args[0], store) }
+
 	date := newCommand("confirm-date YYYY-MM-DD",
-		"Confirm today's date, so that locks end and objects expire by it", 1, a.runConfirmDate)
-	date.Flags().String("store", "", storeFlagUsage)
+		"Confirm today's date, so that locks end and objects expire by it", oneArg, run)
+	a.addStoreFlag(date, &store)
 
 	rules := newCommand("confirm-rules",
 		"Let lifecycle rules remove objects again after a recovery", noArgs, a.runConfirmRules)
@@ -30,13 +33,9 @@ func (a *admin) confirmCommands() []*cobra.Command {
 
 // runConfirmDate moves the steady time of the data services up to our clock. It needs no index,
 // because a recovery may depend on it.
-func (a *admin) runConfirmDate(cmd *cobra.Command, args []string) error {
+func (a *admin) runConfirmDate(cmd *cobra.Command, date, store string) error {
 	now := time.Now()
-	if err := checkIsToday(args[0], now); err != nil {
-		return err
-	}
-	store, err := cmd.Flags().GetString("store")
-	if err != nil {
+	if err := checkIsToday(date, now); err != nil {
 		return err
 	}
 

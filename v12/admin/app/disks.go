@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/spf13/cobra"
+
 	"gostore/chapter12/blobs/objectstream"
 	"gostore/chapter12/cluster/heartbeat"
 	"gostore/chapter12/cluster/members"
@@ -16,7 +18,12 @@ import (
 	"gostore/common/service"
 )
 
-const storeFlagUsage = "`ID` of the store, if several on this broker have this ES_INDEX"
+// addStoreFlag adds the flag --store, unless the broker has only one store.
+func (a *admin) addStoreFlag(cmd *cobra.Command, store *string) {
+	if a.single == nil {
+		cmd.Flags().StringVar(store, "store", "", "`ID` of the store, if several on this broker have this ES_INDEX")
+	}
+}
 
 // diskConnection reaches the data services of a store without its index, which may be lost.
 type diskConnection struct {

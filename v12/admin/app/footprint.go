@@ -37,6 +37,9 @@ func (a *admin) measureDisks(ctx context.Context, metadata *es.Client) *footprin
 		f.warn("no data service is counted: %v", err)
 	}
 
+	for i, warning := range f.Warnings {
+		f.Warnings[i] = a.reword(warning)
+	}
 	f.IsComplete = len(f.Warnings) == 0
 	return f
 }

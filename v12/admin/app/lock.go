@@ -65,8 +65,8 @@ func (a *admin) lockCommand() *cobra.Command {
 	flags.BoolVar(&e.allVersions, "all-versions", false, "lock the hidden versions too")
 	e.addFlags(extendCmd)
 
-	missingCommand := func(*cobra.Command, []string) error {
-		return errors.New("usage: gostore-admin lock " + extendUsage)
+	missingCommand := func(cmd *cobra.Command, _ []string) error {
+		return errors.New("usage: " + cmd.CommandPath() + " " + extendUsage)
 	}
 	cmd := newCommand("lock COMMAND", "Extend the object locks of a bucket", noArgs, missingCommand)
 	cmd.Args = missingCommand
@@ -144,7 +144,7 @@ func (e *extending) run(cmd *cobra.Command, args []string) error {
 	runErr := job.Run(ctx, func(results []extend.Result) error { return e.record(list, results) })
 	if runErr != nil {
 		runErr = fmt.Errorf("not all versions are locked, so run this again: %w", runErr)
-		e.result.Error = runErr.Error()
+		e.result.Error = e.reword(runErr.Error())
 	}
 	e.result.Warnings = e.findWarnings(name, bucket)
 
@@ -175,7 +175,7 @@ func (e *extending) record(list *listing, results []extend.Result) error {
 		switch {
 		case result.Problem != nil:
 			e.result.Problems++
-			item.Problem = result.Problem.Error()
+			item.Problem = e.reword(result.Problem.Error())
 			problem = fmt.Sprintf("not locked: %q, version %s: %s", key, item.VersionID, item.Problem)
 		case result.Action == extend.Locked:
 			e.result.Locked.add(key, result.Version.Size)

@@ -109,11 +109,11 @@ func describeLosses(result *journal.Recovery) []string {
 }
 
 // describeBuckets returns lines about the buckets whose settings their owners should check.
-func describeBuckets(result *journal.Recovery) []string {
+func (r *recovery) describeBuckets(result *journal.Recovery) []string {
 	var lines []string
 	for _, name := range result.Expiring {
 		lines = append(lines, "bucket "+name+" has lifecycle rules, which remove nothing for now: "+
-			`check that its owner has not withdrawn them, and run "gostore-admin confirm-rules"`)
+			r.reword(`check that its owner has not withdrawn them, and run "gostore-admin confirm-rules"`))
 	}
 	for _, access := range result.Public {
 		lines = append(lines, "bucket "+access.Bucket+" stays public: check that its owner has not made it private")

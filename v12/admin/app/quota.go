@@ -81,7 +81,7 @@ func (a *admin) recountQuotas(ctx context.Context, metadata *es.Client) {
 		err = publishCount(ctx, metadata, limits)
 	}
 	if err != nil {
-		_, _ = fmt.Fprintf(a.stderr, "note: the buckets with a quota could not be counted: %v\n", err)
+		_, _ = fmt.Fprintf(a.stderr, "note: the buckets with a quota could not be counted: %s\n", a.reword(err.Error()))
 	}
 }
 

@@ -38,7 +38,7 @@ func (a *admin) recoverCommand() *cobra.Command {
 	flags.BoolVar(&r.acceptRollback, "accept-rollback", false, "keep the outdated index, and discard the journal")
 	flags.BoolVar(&r.keepPublic, "keep-public", false, "do not make public buckets private")
 	flags.BoolVar(&r.undelete, "undelete", false, "bring back documents that were deleted directly in Elasticsearch")
-	flags.StringVar(&r.store, "store", "", storeFlagUsage)
+	a.addStoreFlag(cmd, &r.store)
 	cmd.MarkFlagsMutuallyExclusive("accept-loss", "accept-rollback")
 	cmd.MarkFlagsMutuallyExclusive("undelete", "accept-rollback")
 	cmd.MarkFlagsMutuallyExclusive("undelete", "dry-run")
@@ -120,7 +120,7 @@ func (r *recovery) printSummary(found *journal.Recovery) {
 	case found.HasEarlierFormat() && found.Needed:
 		summary += "a recovery also upgrades the store. " + noWayBack + "\n"
 	case found.HasEarlierFormat() && !r.undelete:
-		summary += `the store has the format of an earlier release: run "gostore-admin upgrade"` + "\n"
+		summary += r.reword(`the store has the format of an earlier release: run "gostore-admin upgrade"`) + "\n"
 	}
 	_, _ = fmt.Fprint(r.stderr, summary) // the recovery can go on without it
 }
@@ -136,7 +136,9 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 	case !found.Needed:
 		err = found.FindPrivate(ctx)
 		lines = append(lines, "the index is neither lost nor outdated: there is nothing to recover")
-		lines = append(lines, "if documents were deleted directly in Elasticsearch, add --undelete")
+		if r.single == nil { // otherwise it has no port
+			lines = append(lines, "if documents were deleted directly in Elasticsearch, add --undelete")
+		}
 	case r.dryRun:
 		err = found.Compare(ctx)
 		if err == nil && found.Comparison == nil {
@@ -153,11 +155,11 @@ func (r *recovery) recoverIndex(ctx context.Context, found *journal.Recovery) er
 	warnings := slices.Concat(
 		r.describeEnd(found),
 		r.describePublic(found),
-		r.describeAccounts(found),
-		describeLosses(found),
-		describeBuckets(found),
+		r.rewordAll(r.describeAccounts(found)),
+		r.rewordAll(describeLosses(found)),
+		r.describeBuckets(found),
 	)
-	lines = slices.Concat(warnings, lines, r.describeChoices(found), describeIndex(found))
+	lines = slices.Concat(warnings, lines, r.describeChoices(found), r.rewordAll(describeIndex(found)))
 	printErr := r.print(outcome{Recovery: found, Warnings: warnings}, lines...)
 
 	switch {

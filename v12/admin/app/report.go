@@ -34,6 +34,8 @@ type report struct {
 
 	raw     json.RawMessage // the whole report, or nil
 	reasons []string        // why the answer is no
+
+	isSingle bool // of a store in one process
 }
 
 // refuse adds a reason why the answer is no, unless it has that reason already.
@@ -89,11 +91,15 @@ func (q question) run(cmd *cobra.Command, _ []string) error {
 // gatherReport returns the report of maintenance. If there is none, all checks are unknown.
 func (a *admin) gatherReport(ctx context.Context) *report {
 	r := &report{reasons: []string{}}
+	if err := a.unavailable(); err != nil {
+		r.Checks = verdict.AllUnknown(err.Error())
+		return r
+	}
 
 	// While the index is missing, maintenance has no report. Elasticsearch can tell us why.
 	if a.knowsMetadata() {
 		if err := a.checkMetadata(ctx); err != nil {
-			r.refuse(err.Error())
+			r.refuse(a.reword(err.Error()))
 		}
 	}
 
@@ -102,6 +108,9 @@ func (a *admin) gatherReport(ctx context.Context) *report {
 		r.Report = status.Report{Checks: verdict.AllUnknown("no report from maintenance: " + err.Error())}
 	}
 
+	if a.single != nil {
+		a.adaptReport(ctx, r)
+	}
 	return r
 }
 

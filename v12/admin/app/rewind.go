@@ -175,9 +175,9 @@ func (r *rewinding) takeSteps(ctx context.Context, found survey) error {
 	var warnings []string
 	if runErr != nil {
 		runErr = fmt.Errorf("the rewind is not complete, so run it again: %w", runErr)
-		r.result.Error = runErr.Error()
+		r.result.Error = r.reword(runErr.Error())
 	} else {
-		warnings = r.checkQuota(ctx)
+		warnings = r.rewordAll(r.checkQuota(ctx))
 	}
 	r.result.Warnings = append(r.result.Warnings, warnings...)
 
@@ -211,6 +211,7 @@ func (r *rewinding) record(list *listing, steps []rewind.Step) error {
 
 		var problem string
 		if step.Doubt != "" {
+			step.Doubt = r.reword(step.Doubt)
 			r.result.Doubts++
 			problem = fmt.Sprintf("doubt: %q: %s", key, step.Doubt)
 		} else if step.Action == rewind.None {

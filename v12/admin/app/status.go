@@ -17,7 +17,7 @@ import (
 // statusCommands returns the commands that answer a question about the store's health.
 func (a *admin) statusCommands() []*cobra.Command {
 	health := question{admin: a, examine: examineHealth, yes: "healthy", no: "NOT HEALTHY"}
-	atRisk := question{admin: a, examine: examineRisks, yes: "no object is at risk", no: "objects may be at risk"}
+	atRisk := question{admin: a, examine: a.examineRisks, yes: "no object is at risk", no: "objects may be at risk"}
 
 	return []*cobra.Command{
 		newCommand("status",
@@ -39,7 +39,7 @@ func examineHealth(r *report) (any, []string) {
 	}
 
 	// Warnings do not change the answer.
-	lines := slices.Concat(asWarnings(r.Warnings), r.describeChecks(), r.describeDataServices(), r.describeWork())
+	lines := slices.Concat(asWarnings(r.Warnings), r.describeChecks(), r.describeParts(), r.describeWork())
 	return r.raw, lines
 }
 
@@ -54,6 +54,14 @@ func (r *report) describeChecks() []string {
 		rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%s", check.Name, check.Result, age, cmp.Or(check.Detail, "-")))
 	}
 	return rows
+}
+
+// describeParts returns lines about the disks, and the address of maintenance.
+func (r *report) describeParts() []string {
+	if r.isSingle {
+		return r.describeDisk()
+	}
+	return append(r.describeDataServices(), "\nactive\t"+r.Address+" (maintenance)")
 }
 
 // describeDataServices returns a table of the data services, sorted by domain and address. A domain
@@ -81,10 +89,9 @@ func (r *report) describeDataServices() []string {
 	return slices.Insert(rows, 0, "\nDOMAIN\tDATA SERVICE\tSTATE\tSHARDS\tUSED\tFREE")
 }
 
-// describeWork returns lines about maintenance: its address, a pause, and the repairs.
+// describeWork returns lines about maintenance: a pause, and the repairs.
 func (r *report) describeWork() []string {
-	lines := []string{"\nactive\t" + r.Address + " (maintenance)"}
-
+	var lines []string
 	if r.PauseSeconds > 0 {
 		lines = append(lines, fmt.Sprintf("paused\tfor another %v", seconds(r.PauseSeconds)))
 	}
@@ -116,7 +123,7 @@ Before you remove a version or erase a disk, read "When objects are lost" in doc
 
 // examineRisks answers "admin at-risk". It refuses unless all objects are safe, and returns the
 // least safe ones, for JSON and as a table.
-func examineRisks(r *report) (any, []string) {
+func (a *admin) examineRisks(r *report) (any, []string) {
 	for _, check := range r.Checks {
 		if check.Name == verdict.Redundancy || check.Name == verdict.Journal {
 			r.require(check)
@@ -133,7 +140,7 @@ func examineRisks(r *report) (any, []string) {
 
 	var lines []string
 	if len(r.Lost) > 0 {
-		lines = append(lines, lostNote)
+		lines = append(lines, a.reword(lostNote))
 	}
 
 	lines = append(lines, "\nRISK\tVERSION\tOBJECT (the least safe; there may be more)")

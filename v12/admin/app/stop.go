@@ -60,6 +60,10 @@ func describeAnswer(answer status.StopAnswer) []string {
 
 // answerStop says whether name may be stopped. After any error, the answer is no.
 func (a *admin) answerStop(ctx context.Context, name string) status.StopAnswer {
+	if a.single != nil {
+		return status.StopAnswer{Reasons: []string{noPartialStop}}
+	}
+
 	// While the index is missing, maintenance may not answer. Elasticsearch can tell us why.
 	if a.knowsMetadata() {
 		if err := a.checkMetadata(ctx); err != nil {

@@ -149,14 +149,14 @@ func (r *rewinding) warnOfRemovals(found survey) []string {
 		return append(warnings, "the pause of maintenance only delays that, and ends at "+end)
 	}
 	if !r.acceptRemovals {
-		return append(warnings, "without --dry-run, this is refused: "+removalAdvice)
+		return append(warnings, "without --dry-run, this is refused: "+r.reword(removalAdvice))
 	}
 	return warnings
 }
 
 // undoCommand returns the shell command that rewinds this rewind.
 func (r *rewinding) undoCommand(found survey) string {
-	command := fmt.Sprintf("gostore-admin rewind %s --to %s", r.job.Name, r.job.Began.Format(time.RFC3339Nano))
+	command := fmt.Sprintf("%s rewind %s --to %s", r.command(), r.job.Name, r.job.Began.Format(time.RFC3339Nano))
 	if r.prefix != "" {
 		command += " --prefix '" + strings.ReplaceAll(r.prefix, "'", `'\''`) + "'"
 	}
