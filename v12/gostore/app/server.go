@@ -20,7 +20,7 @@ func runServer(ctx context.Context, sys service.System, args []string) int {
 	case len(args) != 1 || !isDirectory(args[0]):
 		return refuseArguments(sys)
 	}
-	return exitCode(sys, serve(ctx, sys, args[0]))
+	return exitCode(sys, adviserFor(args[0]).rewordError(serve(ctx, sys, args[0])))
 }
 
 // serve runs the store in a directory until ctx is done, or one of its parts ends.

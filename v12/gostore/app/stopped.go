@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"os"
 	"time"
-
-	admin "gostore/chapter12/admin/app"
 )
 
 // Two commands must also work while the server is stopped, because it may not start without them.
@@ -35,7 +33,7 @@ func (s *store) operateStopped(ctx context.Context, command string, args []strin
 		if command == "account" {
 			s.startJournal(ctx)
 		}
-		code = admin.Run(ctx, s.adminSystem(args))
+		code = s.runCommand(ctx, args)
 		return nil
 	})
 
@@ -72,7 +70,7 @@ func (s *store) rebuildIndex(ctx context.Context, args []string) (int, error) {
 		}
 		s.startDisks(ctx)
 
-		code = admin.Run(ctx, s.adminSystem(args))
+		code = s.runCommand(ctx, args)
 		if code == 0 {
 			isRebuilt, err = s.hasMetadata(ctx)
 		}

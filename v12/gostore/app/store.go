@@ -34,6 +34,8 @@ type store struct {
 	key     string // ACCOUNTS_KEY
 	reserve string // DISK_RESERVE
 
+	hasRunCommand bool // that of the operator
+
 	// Only during run.
 	fail  context.CancelCauseFunc
 	stops []func() error // in the order of the starts
@@ -41,7 +43,7 @@ type store struct {
 
 func newStore(sys service.System, cfg settings, dir *storedir.Dir) (*store, error) {
 	s := &store{sys: sys, cfg: cfg, dir: dir, network: newNetwork(dir, sys.Network)}
-	s.log = &logger{out: sys.Stderr}
+	s.log = &logger{out: sys.Stderr, adviser: adviserFor(dir.Path)}
 
 	s.reserve = sys.Getenv("DISK_RESERVE")
 	if s.reserve != "" {
@@ -54,7 +56,7 @@ func newStore(sys service.System, cfg settings, dir *storedir.Dir) (*store, erro
 }
 
 // command returns how the operator's commands begin.
-func (s *store) command() string { return "gostore admin " + shellWord(s.dir.Path) }
+func (s *store) command() string { return s.log.adviser.command }
 
 // loadKey sets s.key. It creates a key only for a new store: any other could not open its accounts.
 func (s *store) loadKey() (err error) {
