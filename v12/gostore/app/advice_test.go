@@ -1,6 +1,7 @@
 package app
 
 import (
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -16,9 +17,10 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"gostore/chapter12/es"
 )
+
+const lostIndex = `the metadata is missing: run "gostore-admin recover", but check ES_SERVER and ES_INDEX first: ` +
+	`see "The metadata is lost" in docs/operations.md`
 
 // TestAdviceFitsSource fails if a part gets a message that names gostore-admin and is not reworded, or if a
 // message changes so that its rule no longer applies.
@@ -99,7 +101,7 @@ func TestAdviceLeavesNames(t *testing.T) {
 	const advice = `: "gostore-admin usage" lists the buckets`
 
 	for _, name := range []string{
-		"gostore-admin usage", advice, es.ErrLost.Error(), "on another machine, or run the command on another machine",
+		"gostore-admin usage", advice, lostIndex, "on another machine, or run the command on another machine",
 		`"`, `\`, "$1", "\xff",
 	} {
 		a := adviserFor("/" + name)
@@ -128,8 +130,8 @@ func TestLogHasAdvice(t *testing.T) {
 	l := &logger{out: &out, adviser: adviserFor("/store")}
 	log := slog.New(l.handler("api", slog.LevelInfo)).With("request_id", 1)
 
-	log.Warn("request", "name", name, "error", es.ErrOutdated)
-	log.Info("waiting", "for", es.ErrLost.Error())
+	log.Warn("request", "name", name, "error", errors.New(lostIndex))
+	log.Info("waiting", "for", lostIndex)
 
 	require.Equal(t, 2, strings.Count(out.String(), `run \"gostore admin /store recover\": see`), out.String())
 	require.Contains(t, out.String(), `part=api request_id=1 name="`+name+`"`)
