@@ -25,10 +25,8 @@ type outcome struct {
 	refusal  error
 }
 
-var (
-	errAborted   = errors.New("the commit was aborted")
-	errUnchanged = errors.New("all operations were refused") // so the transaction need not wait for the disk
-)
+// errUnchanged ends a transaction that need not wait for the disk.
+var errUnchanged = errors.New("all operations were refused")
 
 // do performs operations, and returns when they are on disk. Each can be refused on its own. Calls
 // that arrive during a commit share the next one. (bbolt's Batch would delay a single call.)
@@ -58,17 +56,13 @@ func (s *store) commitQueue() {
 	s.queue = nil
 	s.mu.Unlock()
 
-	for _, j := range jobs {
-		j.isDone = true
-		j.err = errAborted // stays after a panic
-	}
-
 	b := &batch{store: s, opened: map[*index]tables{}, written: map[*index]bool{}}
 	err := s.commit(func(tx *bbolt.Tx) error { return b.perform(tx, jobs) })
 	if errors.Is(err, errUnchanged) {
 		err = nil
 	}
 	for _, j := range jobs {
+		j.isDone = true
 		j.err = err
 	}
 
@@ -86,11 +80,32 @@ func (s *store) commit(change func(tx *bbolt.Tx) error) error {
 		return s.failed
 	}
 
-	err := s.db.Update(change)
+	err := s.condition.guard(func() error { return s.transact(change) })
 	if errors.Is(err, syscall.EIO) {
 		s.failed = fmt.Errorf("no write is safe after an error of the disk: %w", err)
+		s.condition.report(s.failed)
 	}
 	return err
+}
+
+// transact is like bbolt's Update. But after a panic, that would walk through the whole damaged file.
+func (s *store) transact(change func(tx *bbolt.Tx) error) error {
+	tx, err := s.beginTx(true)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }() // fails only after Commit
+
+	if err := change(tx); err != nil {
+		return err
+	}
+	id := tx.ID()
+	if err := tx.Commit(); err != nil {
+		return err
+	}
+
+	s.condition.committed.Store(int64(id))
+	return nil
 }
 
 // batch is the writes of one transaction.
@@ -152,8 +167,9 @@ func (b *batch) open(tx *bbolt.Tx, x *index) (tables, error) {
 	t := tablesOf(tx, x.name)
 	b.opened[x] = t
 
+	count := t.count() // before the lock, because it may panic
 	b.store.mu.Lock()
-	x.refreshIfDue(t.count(), time.Now())
+	x.refreshIfDue(count, time.Now())
 	oldest := b.store.oldestView(x)
 	b.store.mu.Unlock()
 

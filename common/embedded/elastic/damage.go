@@ -55,12 +55,12 @@ func openChecked(path string) (s *store, err error) {
 		return nil, err
 	}
 
-	s.db, err = bbolt.Open(path, 0o600, optionsForWriting()) // checks the order of the keys
+	s.db, err = bbolt.Open(path, 0o600, optionsForWriting())
 	return s, err
 }
 
-// checkFile verifies both headers. It also reads the file into the page cache, because bbolt would
-// read its pages one by one, and in no useful order.
+// checkFile verifies both headers and the tree. It first reads the file into the page cache, because
+// the tree has its pages in no useful order.
 func checkFile(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
@@ -73,19 +73,23 @@ func checkFile(path string) error {
 	if err == nil {
 		_, err = io.Copy(io.Discard, file)
 	}
-
-	isShort := err == io.EOF || err == io.ErrUnexpectedEOF
-	if isShort || errors.Is(err, syscall.EIO) {
-		return damaged(err)
-	}
 	if err != nil {
-		return err
+		return asDamage(err)
 	}
 
 	if !isHeader(headers) || !isHeader(headers[pageSize:]) {
 		return damaged("wrong header")
 	}
-	return nil
+	return checkPages(file, headers)
+}
+
+// asDamage wraps ErrDamaged around the error of a read that shows damage.
+func asDamage(err error) error {
+	isShort := err == io.EOF || err == io.ErrUnexpectedEOF
+	if isShort || errors.Is(err, syscall.EIO) {
+		return damaged(err)
+	}
+	return err
 }
 
 // isHeader reports whether a meta page of bbolt has its checksum. Its content lies in one sector, so

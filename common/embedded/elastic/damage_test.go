@@ -2,6 +2,7 @@ package elastic
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -107,6 +108,70 @@ func TestLaterDamageIsAnError(t *testing.T) {
 	require.Equal(t, http.StatusInternalServerError, s.send("GET /i/_doc/id-39").Code)
 	require.Equal(t, http.StatusInternalServerError, s.send(searchAll).Code)
 	s.must("GET /i/_doc/id-38")
+	require.ErrorIs(t, failureOf(t, s), ErrDamaged)
+}
+
+func failureOf(t *testing.T, s testServer) error {
+	select {
+	case err := <-s.Failure():
+		return err
+	default:
+		require.FailNow(t, "the server has reported no failure")
+		return nil
+	}
+}
+
+// TestBrokenFileEndsAllRequests fails if a running server crashes, hangs, or shows an older state.
+func TestBrokenFileEndsAllRequests(t *testing.T) {
+	good, _ := smallFile(t)
+	zeros := make([]byte, len(good))
+
+	for name, content := range map[string][]byte{
+		"empty":        nil,
+		"only headers": good[:2*pageSize],
+		"zeros":        zeros,
+		"zero pages":   slices.Concat(good[:2*pageSize], zeros[2*pageSize:]),
+		"older copy":   good,
+	} {
+		for _, first := range []string{searchAll, `PUT /i/_doc/other {}`} {
+			dir := dirWith(t, fileName, good)
+			s := start(t, dir)
+			if name == "older copy" {
+				s.must(`PUT /i/_doc/new {}`)
+			}
+			require.NoError(t, os.WriteFile(filepath.Join(dir, fileName), content, 0o600))
+
+			for _, request := range []string{first, "GET /i/_doc/id-1", `PUT /i/_doc/last {}`, "GET /i"} {
+				require.Equal(t, http.StatusInternalServerError, s.send(request).Code, "%s: %s", name, request)
+			}
+			require.ErrorIs(t, failureOf(t, s), ErrDamaged, name)
+			_ = s.Close() // it must return, with or without the failure
+		}
+	}
+}
+
+// TestWrongNumberIsRefusedOrUnused flips bits in the headers and first elements of all pages. Such
+// damage makes bbolt itself crash, or use all memory.
+func TestWrongNumberIsRefusedOrUnused(t *testing.T) {
+	good, want := smallFile(t)
+	dir := t.TempDir()
+	random := rand.New(rand.NewPCG(1, 1))
+
+	for range 300 {
+		bad := slices.Clone(good)
+		at := random.IntN(len(good)/pageSize)*pageSize + random.IntN(pageHeaderSize+3*elementSize)
+		bad[at] ^= 1 << random.IntN(8)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, fileName), bad, 0o600))
+
+		server, err := Listen("127.0.0.1:0", dir)
+		if err != nil {
+			require.ErrorIs(t, err, ErrDamaged, "offset %d", at)
+			continue
+		}
+		require.Equal(t, want, testServer{server, t}.must(searchAll), "offset %d", at)
+		testServer{server, t}.must(`PUT /i/_doc/new {}`)
+		require.NoError(t, server.Close())
+	}
 }
 
 func TestNewerFileIsRefused(t *testing.T) {

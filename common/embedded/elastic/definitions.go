@@ -276,9 +276,11 @@ func (s *Server) refresh(c *call) (any, error) {
 		return nil, errWouldWait()
 	}
 
-	err = s.store.db.View(func(tx *bbolt.Tx) error {
-		x.refresh(tablesOf(tx, x.name).count())
-		return nil
+	err = s.store.condition.guard(func() error {
+		return s.store.db.View(func(tx *bbolt.Tx) error {
+			x.refresh(tablesOf(tx, x.name).count())
+			return nil
+		})
 	})
 	return object{"_shards": object{"total": 1, "successful": 1, "failed": 0}}, err
 }

@@ -57,7 +57,7 @@ func (s *Server) routes() http.Handler {
 		{"DELETE /_search/scroll", "", s.clearScroll},
 		{"/", "", func(c *call) (any, error) { return nil, unknown("%s %s", c.Method, c.URL.EscapedPath()) }},
 	} {
-		mux.Handle(r.pattern, route{hosts, strings.Fields(r.params), r.handle})
+		mux.Handle(r.pattern, route{hosts, s.store.condition, strings.Fields(r.params), r.handle})
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.handling.RLock()
@@ -67,9 +67,10 @@ func (s *Server) routes() http.Handler {
 }
 
 type route struct {
-	hosts  httpd.Hosts
-	params []string
-	handle func(c *call) (body any, err error) // sets c.status unless it is 200
+	hosts     httpd.Hosts
+	condition *condition
+	params    []string
+	handle    func(c *call) (body any, err error) // sets c.status unless it is 200
 }
 
 // call is a request and the status of its response.
@@ -97,6 +98,9 @@ func (r route) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 
 func (r route) serve(c *call) (body any, err error) {
 	if err := checkHost(c.Request, r.hosts); err != nil {
+		return nil, err
+	}
+	if err := r.condition.err(); err != nil {
 		return nil, err
 	}
 	for name, values := range c.query {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,8 @@ type cursor struct {
 	index   *index
 	visible int64     // it sees at least so many writes
 	used    time.Time // guarded by store.mu
+
+	isRemoved atomic.Bool
 }
 
 func errNoScroll() error {
@@ -55,6 +58,9 @@ func (s *store) removeScroll(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	if c := s.scrolls[id]; c != nil {
+		c.isRemoved.Store(true)
+	}
 	delete(s.scrolls, id)
 }
 
@@ -123,6 +129,10 @@ func (s *Server) clearScroll(c *call) (any, error) {
 // nextPage returns a response with the next hits.
 func (c *cursor) nextPage(x *snapshot) (object, error) {
 	if c.id != "" && c.index != x.origin { // another index has taken the name
+		return nil, errNoScroll()
+	}
+
+	if c.isRemoved.Load() { // its writes may be gone, which would look like damage
 		return nil, errNoScroll()
 	}
 

@@ -13,7 +13,8 @@
 // before it responds to a write. Only the definitions of indices are kept in memory.
 //
 // Reading order: routes.go, documents.go, commit.go and tables.go for a write; snapshot.go, query.go, search.go and
-// entries.go for a search; then definitions.go (indices and templates), catalog.go, file.go and damage.go.
+// entries.go for a search; then definitions.go (indices and templates), catalog.go and file.go. damage.go and pages.go
+// check the file at the start, and failure.go afterwards.
 // unsorted.go and scroll.go have the searches for references of chapter 12.
 package elastic
 
@@ -74,10 +75,26 @@ func (s *Server) URL() string { return "http://" + s.Addr() }
 
 // Close cuts all connections. When it returns, all requests have ended, the port is free, and another server can
 // open the data. A write that got no response may or may not have taken effect.
+//
+// If damage has broken bbolt, Close returns that error without waiting, because requests may never end.
 func (s *Server) Close() error {
 	err := s.http.Close()
 	s.running.Wait()
+
+	closed := make(chan error, 1)
+	go func() { closed <- s.closeFiles() }()
+
+	select {
+	case closeErr := <-closed:
+		return errors.Join(err, closeErr)
+	case <-s.store.condition.broken:
+		return errors.Join(err, s.store.condition.err())
+	}
+}
+
+func (s *Server) closeFiles() error {
 	s.handling.Lock()
 	defer s.handling.Unlock()
-	return errors.Join(err, s.store.db.Close(), s.lock.Close())
+
+	return errors.Join(s.store.db.Close(), s.lock.Close())
 }

@@ -24,17 +24,19 @@ type snapshot struct {
 // view calls read with a snapshot of an index or an alias. read must not lock s.mu: its holder may
 // wait for bbolt to grow the memory map, and that waits for read.
 func (s *store) view(name string, read func(*snapshot) error) error {
-	x, tx, err := s.begin(name)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = tx.Rollback() }() // never fails for an open transaction
+	return s.condition.guard(func() error {
+		x, tx, err := s.begin(name)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = tx.Rollback() }() // never fails for an open transaction
 
-	err = read(x)
-	if x.err != nil {
-		return x.err
-	}
-	return err
+		err = read(x)
+		if x.err != nil {
+			return x.err
+		}
+		return err
+	})
 }
 
 // begin takes a snapshot. The caller must end the transaction.
@@ -46,7 +48,7 @@ func (s *store) begin(name string) (*snapshot, *bbolt.Tx, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	tx, err := s.db.Begin(false)
+	tx, err := s.beginTx(false)
 	if err != nil {
 		return nil, nil, err
 	}

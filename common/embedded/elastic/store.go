@@ -14,7 +14,8 @@ import (
 
 // store has the indices in a file of bbolt, and their definitions in memory too.
 type store struct {
-	db *bbolt.DB
+	db        *bbolt.DB
+	condition *condition
 
 	writing sync.Mutex // for a transaction that writes. Lock it before mu
 	failed  error      // of the disk; after it, the content of the file is unknown
@@ -32,6 +33,7 @@ type store struct {
 func newStore(db *bbolt.DB) *store {
 	return &store{
 		db:        db,
+		condition: newCondition(),
 		indices:   map[string]*index{},
 		templates: map[string]*template{},
 		scrolls:   map[string]*cursor{},
