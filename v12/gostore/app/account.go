@@ -18,13 +18,19 @@ import (
 const firstAccount = "admin"
 
 // finishCreating does the last steps of a new store, and returns lines for its user. After a crash,
-// the next start repeats them with another secret: no user has seen the first.
+// the next start repeats them. It chooses another secret, unless a user may have read the first.
 func (s *store) finishCreating(ctx context.Context) (advice string, err error) {
 	if !s.dir.IsNew() {
 		return "", nil
 	}
 	if s.cfg.hasRootAccount {
 		return "", s.dir.Finish()
+	}
+
+	file := shellWord(s.dir.CredentialsFile())
+	inFile := "\nIts first account has all rights. For a client, run:\n\n. " + file + "\n\n"
+	if s.dir.HasCredentials() {
+		return inFile, s.dir.Finish()
 	}
 
 	secret := strings.ToLower(rand.Text())
@@ -42,9 +48,8 @@ func (s *store) finishCreating(ctx context.Context) (advice string, err error) {
 	}
 
 	// Anything but a terminal may be a log.
-	file := shellWord(s.dir.CredentialsFile())
 	if !isTerminal(s.sys.Stdout) {
-		return "\nIts first account has all rights. For a client, run:\n\n. " + file + "\n\n", nil
+		return inFile, nil
 	}
 	return "\nIts first account has all rights. For a client, run these lines, which are also in " + file + ":\n\n" +
 		exports + "\n", nil

@@ -10,7 +10,6 @@ import (
 
 	"gostore/common/httpd"
 	"gostore/common/metrics"
-	"gostore/common/service"
 )
 
 // startDebug serves DEBUG_ADDRESS, if it is set. The parts have metrics of the same names, so each
@@ -42,14 +41,10 @@ func (s *store) startDebug() error {
 		mux.Handle("/"+p.name+"/metrics", http.StripPrefix("/"+p.name, proxyTo(p)))
 	}
 
-	server := service.NewGroup(context.Background())
-	server.Go(func(ctx context.Context) {
+	s.startTask(func(ctx context.Context) error {
 		if err := httpd.Serve(ctx, listener, mux, metrics.New(), log); err != nil {
-			s.fail(fmt.Errorf("DEBUG_ADDRESS is no longer served: %w", err))
+			return fmt.Errorf("DEBUG_ADDRESS is no longer served: %w", err)
 		}
-	})
-	s.stops = append(s.stops, func() error {
-		server.Stop()
 		return nil
 	})
 	return nil

@@ -2,8 +2,12 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"strings"
+	"sync"
 
 	"gostore/chapter12/gostore/storedir"
 	"gostore/common/service"
@@ -44,13 +48,16 @@ func serve(ctx context.Context, sys service.System, path string) error {
 		return err
 	}
 
-	return s.run(ctx, func(ctx context.Context) error {
-		if err := s.start(ctx); err != nil {
-			return err
+	err = s.run(ctx, func(running context.Context) error {
+		err := s.start(running)
+		if err == nil {
+			<-running.Done()
+		} else if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+			s.awaitMaintenance(context.WithoutCancel(ctx))
 		}
-		<-ctx.Done()
-		return nil
+		return err
 	})
+	return s.blameKeyFile(err)
 }
 
 // start starts all parts, and tells the user when clients can connect.
@@ -60,24 +67,51 @@ func (s *store) start(ctx context.Context) error {
 	}
 	s.startDisks(ctx)
 
-	api := s.apiService()
 	s.startParts(s.maintenance())
-	s.startParts(api)
+	s.startParts(s.apiService())
 	if err := s.startDebug(); err != nil {
 		return err
 	}
 
-	// If the index is older than the disks, this lasts until a recovery. The log says so.
-	if err := s.awaitHealthy(ctx, api); err != nil {
+	if err := s.awaitAPI(ctx); err != nil {
 		return err
 	}
 	s.awaitBriefly(ctx, s.maintenance())
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 
 	advice, err := s.finishCreating(ctx)
 	if err != nil {
 		return err
 	}
 	return s.announce(advice)
+}
+
+// awaitAPI waits until the API service is healthy. If the index is outdated, that lasts until a
+// recovery, and clients get 503.
+func (s *store) awaitAPI(ctx context.Context) error {
+	advise := sync.OnceFunc(func() { _, _ = fmt.Fprintln(s.log, "error:", s.indexIs("older than the disks")) })
+
+	return await(ctx, func() bool {
+		err := s.runPart(ctx, s.apiService(), "-health")
+		if err != nil && strings.Contains(err.Error(), "gone back in time") {
+			advise()
+		}
+		return err == nil
+	})
+}
+
+// awaitMaintenance waits briefly until maintenance has begun its work. Before that it would stop
+// without a last round of the journal, although clients can already write.
+func (s *store) awaitMaintenance(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, partTimeout)
+	defer cancel()
+
+	_ = await(ctx, func() bool { // its log says what it waits for
+		hasBegun, _ := s.responds(ctx, http.MethodGet, "http://"+innerAddress(maintenancePort)+"/report")
+		return hasBegun
+	})
 }
 
 // announce prints that the store is ready. advice says how a client gets its key, and may be "".

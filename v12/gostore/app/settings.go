@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"gostore/common/budget"
@@ -46,6 +47,12 @@ func readSettings(sys service.System) (settings, error) {
 		}
 	}
 
+	for _, name := range []string{"S3_ADDRESS", "LISTEN_ADDRESS", "DEBUG_ADDRESS"} {
+		if address := sys.Getenv(name); !isUsable(address) {
+			env.Invalidf("%s=%s: choose a port above %d", name, address, lastInnerPort)
+		}
+	}
+
 	cfg := settings{
 		s3Address:      cmp.Or(sys.Getenv("S3_ADDRESS"), defaultS3Address),
 		hasTLS:         sys.Getenv("TLS_CERT") != "",
@@ -59,6 +66,13 @@ func readSettings(sys service.System) (settings, error) {
 		env.Invalidf("the store needs at least GOMEMLIMIT=%dMiB", minMemory>>20)
 	}
 	return cfg, env.Err()
+}
+
+// isUsable is false for the address of a part, and for port 0, where no client would find the store.
+func isUsable(address string) bool {
+	_, port, _ := net.SplitHostPort(address) // a part reports the error
+	number, err := strconv.Atoi(port)
+	return err != nil || number > lastInnerPort
 }
 
 // url returns where a client on this machine finds S3.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"time"
 )
 
 // Two commands must also work while the server is stopped, because it may not start without them.
@@ -22,6 +21,7 @@ func (s *store) operateStopped(ctx context.Context, command string, args []strin
 		return 0, err
 	}
 	s.log.out = io.Discard // the command reports what concerns it
+	s.sys.Getenv = keepingEverything(s.sys.Getenv)
 
 	code := 1 // unless the command runs
 	err := s.run(ctx, func(ctx context.Context) error {
@@ -43,14 +43,25 @@ func (s *store) operateStopped(ctx context.Context, command string, args []strin
 	return code, err
 }
 
-// startJournal starts maintenance, so that a change reaches the journal. The server may have longer
-// ages than the defaults, so this one lets no upload or shard expire.
-func (s *store) startJournal(ctx context.Context) {
-	const century = "36500d"
+// keepingEverything returns settings with which nothing expires. Those of the server are unknown: it
+// may keep more than the defaults do, or than the operator's shell says.
+func keepingEverything(getenv func(string) string) func(string) string {
+	const forever = "20000d" // small enough for maintenance to multiply it
 
+	return func(name string) string {
+		switch name {
+		case "ORPHAN_AGE", "UPLOAD_AGE", "LIFECYCLE_DAY":
+			return forever
+		case "KEEP_VERSIONS", "MAINTENANCE_FORCE":
+			return ""
+		}
+		return getenv(name)
+	}
+}
+
+// startJournal starts maintenance, so that a change reaches the journal.
+func (s *store) startJournal(ctx context.Context) {
 	p := s.maintenance()
-	p.settings["UPLOAD_AGE"] = century
-	p.settings["ORPHAN_AGE"] = century
 	s.startParts(p)
 	s.awaitBriefly(ctx, p)
 }
@@ -71,8 +82,8 @@ func (s *store) rebuildIndex(ctx context.Context, args []string) (int, error) {
 		s.startDisks(ctx)
 
 		code = s.runCommand(ctx, args)
-		if code == 0 {
-			isRebuilt, err = s.hasMetadata(ctx)
+		if code == 0 { // a dry run succeeds too, but creates no index
+			isRebuilt, err = s.responds(ctx, http.MethodHead, s.getenv("ES_SERVER")+"/metadata")
 		}
 		return err
 	})
@@ -85,20 +96,4 @@ func (s *store) rebuildIndex(ctx context.Context, args []string) (int, error) {
 		_, _ = fmt.Fprintf(s.sys.Stderr, "the damaged index is kept in %s: remove it when the store works\n", kept)
 	}
 	return code, err
-}
-
-// hasMetadata reports whether Elasticsearch has the index of the versions.
-func (s *store) hasMetadata(ctx context.Context) (bool, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodHead, s.getenv("ES_SERVER")+"/metadata", nil)
-	if err != nil {
-		return false, err
-	}
-
-	transport := &http.Transport{DialContext: s.network.Dial, DisableKeepAlives: true}
-	client := http.Client{Transport: transport, Timeout: time.Minute}
-	response, err := client.Do(request)
-	if err != nil {
-		return false, err
-	}
-	return response.StatusCode == http.StatusOK, response.Body.Close()
 }

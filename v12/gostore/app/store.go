@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -73,10 +75,24 @@ func (s *store) loadKey() (err error) {
 
 	s.key, err = s.dir.ReadKey()
 	if err != nil {
-		return fmt.Errorf("the store's key is missing or damaged (%w): restore that file, or set ACCOUNTS_KEY. "+
-			`If it is lost for good, see "The key is lost" in docs/server.md`, err)
+		return keyIsLost(err)
 	}
 	return nil
+}
+
+func keyIsLost(cause error) error {
+	return fmt.Errorf("the store's key is missing or damaged (%w): restore that file, or set ACCOUNTS_KEY. "+
+		`If it is lost for good, see "The key is lost" in docs/server.md`, cause)
+}
+
+// blameKeyFile replaces the error of a part that cannot open the accounts. That names ACCOUNTS_KEY,
+// which the user may never have set.
+func (s *store) blameKeyFile(err error) error {
+	isWrongKey := err != nil && strings.Contains(err.Error(), "ACCOUNTS_KEY is wrong")
+	if !isWrongKey || s.sys.Getenv("ACCOUNTS_KEY") != "" {
+		return err
+	}
+	return keyIsLost(fmt.Errorf("%s does not open the accounts", s.dir.KeyFile()))
 }
 
 // run calls work, which starts parts. The context of work also ends if one of them does. Afterwards
@@ -125,6 +141,7 @@ func (s *store) startServers(indexDir string) error {
 		return err
 	}
 	s.stops = append(s.stops, index.Close)
+	s.startTask(func(ctx context.Context) error { return s.awaitFailure(ctx, index) })
 
 	forBroker, err := s.network.ListenTCP(innerAddress(brokerPort))
 	if err != nil {
@@ -134,12 +151,46 @@ func (s *store) startServers(indexDir string) error {
 	return nil
 }
 
+// awaitFailure returns why the index cannot go on, or nil when ctx is done. A damaged document would
+// stop the journal, and only a stopped store can replace the file.
+func (s *store) awaitFailure(ctx context.Context, index *elastic.Server) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case err := <-index.Failure():
+		if errors.Is(err, elastic.ErrDamaged) {
+			return fmt.Errorf("%w, so %w", err, s.indexIs("damaged"))
+		}
+		return fmt.Errorf("the index has failed: %w", err)
+	}
+}
+
+// startTask runs a function until the store stops. An error ends the store.
+func (s *store) startTask(run func(context.Context) error) {
+	group := service.NewGroup(context.Background())
+	group.Go(func(ctx context.Context) {
+		if err := run(ctx); err != nil {
+			s.fail(err)
+		}
+	})
+
+	s.stops = append(s.stops, func() error {
+		group.Stop()
+		return nil
+	})
+}
+
 func (s *store) indexIs(state string) error {
 	return fmt.Errorf("the index in %s is %s: %w with: %s recover", s.dir.Index(), state, errIndexLost, s.command())
 }
 
 // startDisks starts the data services, and waits for them, so that the first PUT gets all six.
 func (s *store) startDisks(ctx context.Context) {
+	if paths, err := s.dir.RepairStoreIDs(); len(paths) > 0 {
+		log := slog.New(s.log.handler("disks", slog.LevelWarn))
+		log.Warn("rewriting damaged files", "paths", paths, "error", err)
+	}
+
 	disks := s.dataServices()
 	s.startParts(disks...)
 	s.awaitBriefly(ctx, disks...)
@@ -195,15 +246,37 @@ func (s *store) awaitBriefly(ctx context.Context, parts ...part) {
 
 // awaitHealthy waits until each part has been healthy, or ctx is done.
 func (s *store) awaitHealthy(ctx context.Context, parts ...part) error {
-	const pause = 50 * time.Millisecond
-
 	for _, p := range parts {
-		for s.runPart(ctx, p, "-health") != nil {
-			task.Sleep(ctx, pause)
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
+		isHealthy := func() bool { return s.runPart(ctx, p, "-health") == nil }
+		if err := await(ctx, isHealthy); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// await polls until a condition holds, or ctx is done.
+func await(ctx context.Context, holds func() bool) error {
+	const pause = 50 * time.Millisecond
+
+	for ctx.Err() == nil && !holds() {
+		task.Sleep(ctx, pause)
+	}
+	return ctx.Err()
+}
+
+// responds reports whether a HEAD or GET of a part returns 200.
+func (s *store) responds(ctx context.Context, method, url string) (bool, error) {
+	request, err := http.NewRequestWithContext(ctx, method, url, nil)
+	if err != nil {
+		return false, err
+	}
+
+	transport := &http.Transport{DialContext: s.network.Dial, DisableKeepAlives: true}
+	client := http.Client{Transport: transport, Timeout: time.Minute}
+	response, err := client.Do(request)
+	if err != nil {
+		return false, err
+	}
+	return response.StatusCode == http.StatusOK, response.Body.Close()
 }

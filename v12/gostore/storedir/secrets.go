@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"os"
+	"path/filepath"
 
 	"gostore/chapter12/trust"
 	"gostore/common/files"
@@ -24,7 +25,7 @@ func (d *Dir) CreateKey() error {
 
 	var key trust.Key
 	rand.Read(key[:]) // never fails
-	return d.writeSecret(d.KeyFile(), hex.EncodeToString(key[:])+"\n")
+	return writePrivate(d.KeyFile(), hex.EncodeToString(key[:])+"\n")
 }
 
 // ReadKey returns the key as a value for ACCOUNTS_KEY. The error does not show it.
@@ -42,13 +43,16 @@ func (d *Dir) ReadKey() (string, error) {
 	return hex.EncodeToString(key[:]), nil
 }
 
+// HasCredentials reports whether that file exists.
+func (d *Dir) HasCredentials() bool { return exists(d.CredentialsFile()) }
+
 // WriteCredentials replaces that file.
 func (d *Dir) WriteCredentials(text string) error {
-	return d.writeSecret(d.CredentialsFile(), text)
+	return writePrivate(d.CredentialsFile(), text)
 }
 
-// writeSecret writes a file that only the owner can read. After a crash it is complete or missing.
-func (d *Dir) writeSecret(path, text string) error {
+// writePrivate writes a file that only the owner can read. After a crash it is complete or missing.
+func writePrivate(path, text string) error {
 	temp, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
@@ -63,5 +67,5 @@ func (d *Dir) writeSecret(path, text string) error {
 	if err := os.Rename(temp.Name(), path); err != nil {
 		return err
 	}
-	return files.SyncDir(d.Path)
+	return files.SyncDir(filepath.Dir(path))
 }

@@ -18,11 +18,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
-	"gostore/chapter12/rs"
 	"gostore/common/files"
 )
 
@@ -130,18 +128,26 @@ func (d *Dir) claim() error {
 
 // begin marks an empty directory as a new store.
 func (d *Dir) begin() error {
+	if exists(d.KeyFile()) && exists(d.Index()) {
+		return fmt.Errorf("the store in %s has lost its objects: restore or mount %s", d.Path, d.join("disks"))
+	}
+
 	entries, err := os.ReadDir(d.Path)
 	if err != nil {
 		return err
 	}
 
 	for _, entry := range entries {
-		if entry.Name() != "lost+found" { // a new file system has it
+		isMarker := entry.Name() == unfinished && d.IsNew()
+		if !isMarker && entry.Name() != "lost+found" { // a new file system has it
 			return fmt.Errorf("%s has no store, but other files, such as %q: choose an empty or new directory",
 				d.Path, entry.Name())
 		}
 	}
 
+	if err := d.makePrivate(); err != nil {
+		return err
+	}
 	if err := os.WriteFile(d.join(unfinished), nil, 0o600); err != nil {
 		return err
 	}
@@ -151,7 +157,8 @@ func (d *Dir) begin() error {
 // hasStore needs no particular file, so that a store opens after the loss of any one.
 func (d *Dir) hasStore() bool {
 	hasShards := func(disk string) bool { return exists(filepath.Join(disk, "objects")) }
-	return d.IsNew() || slices.ContainsFunc(d.Disks(), hasShards)
+	isBegun := d.IsNew() && exists(d.join("disks")) // a user may have a file with the marker's name
+	return isBegun || slices.ContainsFunc(d.Disks(), hasShards)
 }
 
 // Lock keeps other processes from running the store, until Close. It may return ErrInUse.
@@ -168,8 +175,8 @@ func (d *Dir) Lock() error {
 
 // Prepare makes a locked directory private, and creates the directories in it.
 func (d *Dir) Prepare() error {
-	if err := d.file.Chmod(0o700); err != nil {
-		return fmt.Errorf("the store must belong to this user: %w", err)
+	if err := d.makePrivate(); err != nil {
+		return err
 	}
 
 	for _, path := range []string{d.join("disks"), d.join("run"), d.Spool()} {
@@ -180,8 +187,18 @@ func (d *Dir) Prepare() error {
 	return files.SyncDir(d.Path)
 }
 
+func (d *Dir) makePrivate() error {
+	if err := d.file.Chmod(0o700); err != nil {
+		return fmt.Errorf("the store must belong to this user: %w", err)
+	}
+	return nil
+}
+
 // IsNew reports whether no start has called Finish yet.
-func (d *Dir) IsNew() bool { return exists(d.join(unfinished)) }
+func (d *Dir) IsNew() bool {
+	marker, err := os.Lstat(d.join(unfinished))
+	return err == nil && marker.Mode().IsRegular() && marker.Size() == 0
+}
 
 // Finish notes that the store is complete. From now on, a missing key or index is a loss.
 func (d *Dir) Finish() error {
@@ -189,15 +206,6 @@ func (d *Dir) Finish() error {
 		return err
 	}
 	return files.SyncDir(d.Path)
-}
-
-// Disks returns the roots of the data services.
-func (d *Dir) Disks() []string {
-	var roots []string
-	for number := 1; number <= rs.Shards; number++ {
-		roots = append(roots, filepath.Join(d.Path, "disks", strconv.Itoa(number)))
-	}
-	return roots
 }
 
 // Spool returns the SPOOL_DIR of the API service.
