@@ -96,9 +96,13 @@ func (s *store) transact(change func(tx *bbolt.Tx) error) error {
 	}
 	defer func() { _ = tx.Rollback() }() // fails only after Commit
 
+	if s.spare != nil {
+		s.spare.refill(tx.Size())
+	}
 	if err := change(tx); err != nil {
 		return err
 	}
+
 	id := tx.ID()
 	if err := tx.Commit(); err != nil {
 		return err

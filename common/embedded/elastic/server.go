@@ -96,5 +96,9 @@ func (s *Server) closeFiles() error {
 	s.handling.Lock()
 	defer s.handling.Unlock()
 
-	return errors.Join(s.store.db.Close(), s.lock.Close())
+	var spareErr error
+	if s.store.spare != nil {
+		spareErr = s.store.spare.file.Close()
+	}
+	return errors.Join(spareErr, s.store.db.Close(), s.lock.Close())
 }

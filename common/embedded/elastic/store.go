@@ -19,6 +19,7 @@ type store struct {
 
 	writing sync.Mutex // for a transaction that writes. Lock it before mu
 	failed  error      // of the disk; after it, the content of the file is unknown
+	spare   *spare     // nil without KeepSpare
 
 	// The definitions change only under both locks, so either is enough to read them.
 	indices   map[string]*index

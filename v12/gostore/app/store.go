@@ -23,6 +23,10 @@ import (
 // not healthy by then may be full or read-only, and can still serve reads.
 const partTimeout = 10 * time.Second
 
+// indexSpare is how many bytes the index holds for deletions on a disk without any free space. That is
+// enough for some thousands.
+const indexSpare = 8 << 20
+
 // errIndexLost means that the index is missing or damaged.
 var errIndexLost = errors.New("rebuild it from the journal on the disks")
 
@@ -142,6 +146,9 @@ func (s *store) startServers(indexDir string) error {
 	}
 	s.stops = append(s.stops, index.Close)
 	s.startTask(func(ctx context.Context) error { return s.awaitFailure(ctx, index) })
+	if err := index.KeepSpare(indexSpare); err != nil {
+		return err
+	}
 
 	forBroker, err := s.network.ListenTCP(innerAddress(brokerPort))
 	if err != nil {
