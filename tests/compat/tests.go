@@ -14,6 +14,11 @@
 // something new, add that to fill.go, and save a store of that release beside the others:
 //
 //	SAVE_STORE=2.0 go test ./v12 -run TestChapter/SampleStore -processes
+//
+// The directories RELEASE-server have a directory of "gostore server" instead. Package server opens
+// them, and saves another:
+//
+//	SAVE_STORE=2.0 go test ./tests/server -run TestSampleDirectory
 package compat
 
 import (
