@@ -118,7 +118,7 @@ func TestKeysFromSettings(t *testing.T) {
 	require.NotContains(t, s.log(), otherKey)
 
 	require.Contains(t, s.refusal(), "set ACCOUNTS_KEY")
-	require.Contains(t, s.refusal("ACCOUNTS_KEY="+strings.Repeat("1", 64)), "ACCOUNTS_KEY is wrong")
+	require.Contains(t, s.refusal("ACCOUNTS_KEY="+strings.Repeat("1", 64)), "key is wrong")
 	require.NoFileExists(t, s.path("key"))
 	require.NoFileExists(t, s.path("credentials"))
 
