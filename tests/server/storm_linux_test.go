@@ -78,26 +78,26 @@ func (s storm) crashTwice() {
 func (s storm) runOutOfSpace() {
 	filler := s.fillDisk()
 	s.awaitRefusals()
-	require.NoError(s.store.t, os.Remove(filler))
+	require.NoError(s.t, os.Remove(filler))
 }
 
 func (s storm) crashWithoutSpace() {
 	filler := s.fillDisk()
 	s.crash()
 	s.awaitRefusals()
-	require.NoError(s.store.t, os.Remove(filler))
+	require.NoError(s.t, os.Remove(filler))
 }
 
 func (s storm) awaitRefusals() {
 	goal := s.writers.refused.Load() + 10
-	await(s.store.t, "507", func() bool { return s.writers.refused.Load() >= goal })
+	await(s.t, "507", func() bool { return s.writers.refused.Load() >= goal })
 }
 
 // damageShards removes, cuts or changes a third of the victim's shards.
 func (s storm) damageShards() {
 	random := rand.New(rand.NewPCG(s.random.Uint64(), 0)) // the number of shards must not change later faults
 
-	for _, path := range shardsOf(s.store.t, s.victim) {
+	for _, path := range shardsOf(s.t, s.victim) {
 		var err error
 		switch random.IntN(9) {
 		case 0:
@@ -108,7 +108,7 @@ func (s storm) damageShards() {
 			err = overwrite(path, random.Int64N(200))
 		}
 		if !errors.Is(err, fs.ErrNotExist) { // the collector was faster
-			require.NoError(s.store.t, err)
+			require.NoError(s.t, err)
 		}
 	}
 }
