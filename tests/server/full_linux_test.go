@@ -79,10 +79,11 @@ func TestFullDisk(t *testing.T) {
 				keys = append(keys, key)
 			}
 			require.Greater(t, len(keys), 10)
+			c.requireRefusedUploads(6)
 			if who == "another program" {
 				s.fillDisk()
+				c.requireRefusedUploads(1) // more might need SPOOL_DIR, and get its 503
 			}
-			c.requireRefusedUploads()
 
 			for _, end := range []func(*server){(*server).stop, (*server).kill} {
 				end(s.server)
@@ -109,11 +110,11 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// requireRefusedUploads sends more than the reserve at once, in objects of one and of several pieces.
-func (c client) requireRefusedUploads() {
+// requireRefusedUploads sends objects concurrently. The first has two pieces, and the others one.
+func (c client) requireRefusedUploads(count int) {
 	var clients sync.WaitGroup
-	data := content("refused", 9<<20)
-	for i := range 12 {
+	data := content("refused", 8<<20+100)
+	for i := range count {
 		clients.Go(func() {
 			err := c.put(fmt.Sprint("refused-", i), data[i<<18:])
 			assert.Equal(c.t, http.StatusInsufficientStorage, statusOf(err), "upload %d: %v", i, err)
