@@ -22,7 +22,7 @@ jobs:
         with:
           go-version: stable # go.work names the oldest Go that works, which has no security fixes
           cache: false
-      - run: make release VERSION="$GITHUB_REF_NAME"
+      - run: make release VERSION="$GITHUB_REF_NAME" # fails if the source names another release
       - uses: actions/upload-artifact@v4
         with:
           name: dist
@@ -47,7 +47,6 @@ jobs:
       - run: |
           version=${GITHUB_REF_NAME#v}
           docker buildx build --file deploy/Containerfile --platform linux/amd64,linux/arm64 \
-            --build-arg VERSION="$version" \
             --label org.opencontainers.image.source="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
             --tag "ghcr.io/${GITHUB_REPOSITORY,,}:$version" --push .
 

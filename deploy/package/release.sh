@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Builds chapter 12's archives and packages, with checksums. It needs only Go, on Linux or macOS.
 #
-#	[VERSION=1.0.0] [TARGETS=linux/amd64] release.sh [DIR]
+#	[VERSION=v1.0.0] [TARGETS=linux/amd64] release.sh [DIR]
 #
 # The files replace those of an earlier run in DIR, which defaults to dist in the repository.
+# VERSION is the tag that is being released. It must agree with the source: see version.sh.
 set -euo pipefail
 umask 022
 
@@ -16,12 +17,8 @@ main() {
 	local out=${1:-$root/dist}
 	local target
 
-	VERSION=${VERSION:-$(version_from_git)}
-	export VERSION=${VERSION#v}
-	if ! [[ $VERSION =~ ^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?(\+[0-9A-Za-z.]+)?$ ]]; then
-		echo "error: the version '$VERSION' is not like 1.0.0 or 1.1.0-rc.1" >&2
-		exit 2
-	fi
+	VERSION=$("$root/deploy/package/version.sh")
+	export VERSION
 
 	work=$(mktemp -d)
 	trap 'rm -rf "$work"' EXIT
@@ -36,18 +33,6 @@ main() {
 
 	mv "$work"/files/* "$out"
 	echo "the files are in $out"
-}
-
-# version_from_git prints the tag. Three commits after v1.0.0 it prints v1.0.0+3.gCOMMIT, which package managers take
-# for an upgrade. Uncommitted changes add "dirty".
-version_from_git() {
-	local described
-	if ! described=$(cd "$root" && git --git-dir=.git describe --tags --match 'v*.*.*' --long --dirty 2>/dev/null); then
-		echo 0.0.0-dev
-		return
-	fi
-
-	echo "$described" | sed -E -e 's/-0-g[0-9a-f]+$//' -e 's/-([0-9]+)-g/+\1.g/' -e 's/-dirty$/.dirty/'
 }
 
 # build OS ARCH makes the archive, and for Linux the packages too.
