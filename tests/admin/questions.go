@@ -24,11 +24,11 @@ func programsPrintVersion(t *testing.T, s *suite.Store) {
 		for _, flag := range []string{"-version", "--version"} {
 			out, err := exec.CommandContext(t.Context(), filepath.Join(dir, program), flag).CombinedOutput()
 			require.NoError(t, err, "%s", out)
-			require.Regexp(t, "^(gostore-)?"+program+` version chapter\d+ \S+ go.*\n$`, string(out))
+			require.Regexp(t, "^(gostore-)?"+program+` version \d+\.\d+\.\d+\S*( \S+)? go.*\n$`, string(out))
 		}
 	}
 	for _, p := range []*cluster.Process{s.Cluster.API[0], s.Cluster.Data[0], s.Cluster.Maintenance} {
-		suite.AwaitLine(t, p.LogFile(), `.*msg=starting version="chapter.*`)
+		suite.AwaitLine(t, p.LogFile(), `.*msg=starting version="\d+\.\d+\.\d+.*`)
 	}
 }
 

@@ -16,6 +16,11 @@ import (
 
 // arguments checks that no argument starts a service by accident, and that -help lists the settings.
 func arguments(t *testing.T, s *Store) {
+	build := `chapter\d+ \S+`
+	if s.chapter == 12 { // only the product has releases
+		build = `\d+\.\d+\.\d+\S*( \S+)?`
+	}
+
 	for _, p := range s.oneOfEachProgram(t) {
 		root := filepath.Join(t.TempDir(), "new")
 		command := s.secondCommand(t, p, "STORE_ROOT="+root)
@@ -24,7 +29,7 @@ func arguments(t *testing.T, s *Store) {
 		require.Contains(t, help, "LISTEN_ADDRESS (required)", "-help does not list the settings")
 
 		version := requireExit(t, 0, command+" -version")
-		require.Regexp(t, `^\S+ version chapter\d+ \S+ go.*\n$`, version, "-version prints the wrong line")
+		require.Regexp(t, `^\S+ version `+build+` go.*\n$`, version, "-version prints the wrong line")
 
 		for _, unknown := range []string{"--nonsense", "nonsense"} {
 			output := requireExit(t, 2, command+" "+unknown)
