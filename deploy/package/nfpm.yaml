@@ -7,7 +7,9 @@ maintainer: the go-store authors
 license: MIT
 description: |-
   Distributed object store with an S3 API
-  It needs RabbitMQ, and Elasticsearch or OpenSearch, on this or other machines.
+  On one machine, the unit gostore-server is all that it needs. On several, it
+  needs RabbitMQ, and Elasticsearch or OpenSearch.
+  The manual is in /usr/share/gostore/docs.
 
 # For useradd and setpriv.
 overrides:
@@ -23,7 +25,7 @@ scripts:
 
 # Each file has a mode, because those in a clone depend on the umask.
 contents:
-  - src: ${PROGRAMS}/gostore-{apiservice,dataservice,maintenance}
+  - src: ${PROGRAMS}/gostore{,-apiservice,-dataservice,-maintenance}
     dst: /usr/bin/
     expand: true
     file_info: {mode: 0755}
@@ -44,6 +46,14 @@ contents:
   - src: deploy/{nginx.conf,alerts.yml,prometheus.yml,grafana.json}
     dst: /usr/share/gostore/
     file_info: {mode: 0644}
+  # The manual. manual.sh has set the modes.
+  - {src: "${PROGRAMS}/docs", dst: /usr/share/gostore/docs, type: tree, expand: true}
+  - {src: "${PROGRAMS}/deploy", dst: /usr/share/gostore/deploy, type: tree, expand: true}
+  - src: ${PROGRAMS}/*.md
+    dst: /usr/share/gostore/
+    expand: true
+    file_info: {mode: 0644}
+  - {src: ../../gostore/docs, dst: /usr/share/doc/gostore/docs, type: symlink}
   - src: ${PROGRAMS}/LICENSE
     dst: /usr/share/doc/gostore/copyright
     expand: true

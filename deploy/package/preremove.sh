@@ -10,11 +10,12 @@ fi
 # The journal's last round follows the last write, and needs the disks.
 if [ -d /run/systemd/system ]; then
 	systemctl stop 'gostore-extend@*'
-	systemctl stop gostore-api.service
+	systemctl stop gostore-server.service gostore-api.service
 	systemctl stop gostore-maintenance.service
 	systemctl stop 'gostore-data@*.service'
 fi
 
 if command -v systemctl >/dev/null; then
-	systemctl disable --quiet gostore-api.service gostore-maintenance.service gostore-data@.service gostore-extend@.timer
+	systemctl disable --quiet gostore-server.service gostore-api.service gostore-maintenance.service \
+		gostore-data@.service gostore-extend@.timer
 fi

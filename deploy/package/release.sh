@@ -8,7 +8,7 @@
 set -euo pipefail
 umask 022
 
-nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.3 # later ones need a newer Go than go.work names
+nfpm=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 # later ones need a newer Go than go.work names
 targets=${TARGETS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}
 root=$(cd "$(dirname "$0")/../.." && pwd)
 export CGO_ENABLED=0
@@ -42,11 +42,12 @@ build() (
 	name=gostore_${VERSION}_${os}_$arch
 	cd "$root"
 
-	for program in apiservice dataservice maintenance admin; do
+	for program in gostore gostore-{apiservice,dataservice,maintenance,admin}; do
 		GOOS=$os GOARCH=$arch go build -trimpath -ldflags "-w -X gostore/common/service.version=$VERSION" \
-			-o "$work/$name/gostore-$program" "./v12/$program"
+			-o "$work/$name/$program" "./v12/${program#gostore-}"
 	done
 	GOOS=$os GOARCH=$arch deploy/package/licenses.sh >"$work/$name/LICENSE"
+	deploy/package/manual.sh "$work/$name"
 	archive "$name"
 
 	if [ "$os" = linux ]; then

@@ -1,5 +1,5 @@
-// Package deploy tests the alerts, the store in containers, and the store on machines that cannot
-// always reach each other.
+// Package deploy tests the alerts, the packages, the store in containers, and the store on machines
+// that cannot always reach each other.
 package deploy
 
 import (
