@@ -1,24 +1,26 @@
 #!/bin/bash
 # Installs, upgrades and removes a package. ".ci/full release" runs it on a machine of its own.
-# TestManual checks that the installed store works.
+# TestManual checks that the installed store of several programs works.
 #
 #	package.sh deb|rpm OLD NEW    the files of 1.0.0-rc.1 and of 1.0.0
-set -Eeuo pipefail
-trap 'echo "error: package.sh:$LINENO: $BASH_COMMAND" >&2' ERR
+source ./lib.sh
 
 format=$1
 old=$2
 new=$3
 settings=/etc/gostore/store.env
-units=(gostore-api gostore-maintenance gostore-data@7001 gostore-data@7002)
+store=/var/lib/gostore-server
+separate=(gostore-api gostore-maintenance gostore-data@7001 gostore-data@7002)
+units=(gostore-server "${separate[@]}")
 
 main() {
-	until systemctl is-system-running >/dev/null 2>&1; do sleep 0.1; done
-	expect "the machine" package-test "$(uname -n)" # never a real one
+	enter_machine
 
 	local name
-	for name in installation admin settings upgrade removal reinstallation without_systemd; do
+	for name in installation server_refusal server server_restarts server_losses server_settings admin settings \
+		upgrade removal reinstallation without_systemd; do
 		echo "--- $format: $name"
+		systemctl reset-failed # or the starts of earlier tests count towards the limit
 		"test_$name"
 	done
 }
@@ -32,6 +34,82 @@ test_installation() {
 	ls /usr/share/gostore/{alerts.yml,grafana.json,elasticsearch.yml,rabbitmq.conf} >/dev/null
 	expect_version 1.0.0-rc.1
 	expect_units inactive disabled
+
+	# TestManualIsPackaged checks what manual.sh copies.
+	expect "the manual" "" "$(diff -r manual /usr/share/gostore | grep -v '^Only in /usr/share/gostore: ' || true)"
+	expect "unreadable files" "" "$(find /usr/share/gostore ! -perm -o=r -o ! -user root -o -perm /go=w)"
+	cmp manual/docs/operations.md /usr/share/doc/gostore/docs/operations.md
+}
+
+# A first start that fails must not leave systemctl waiting for the store.
+test_server_refusal() {
+	echo RABBITMQ_SERVER=amqp://localhost:1/ >/etc/gostore/server.env
+
+	expect "the start" "*failed*" "$(timeout 60 systemctl start gostore-server 2>&1 || true)"
+	eventually has_logged RABBITMQ_SERVER
+
+	systemctl stop gostore-server
+	rm /etc/gostore/server.env
+}
+
+# One command must be enough, and no secret may reach the journal.
+test_server() {
+	local log
+	systemctl enable --quiet --now gostore-server
+
+	# shellcheck source=/dev/null
+	source $store/credentials
+	store_object
+	expect_object
+	eventually gostore admin $store status
+	expect "the store" "gostore gostore 700" "$(stat -c '%U %G %a' $store)"
+	expect "files of other users" "" "$(find $store ! -user gostore)"
+
+	systemctl stop gostore-server
+	expect "the result" success "$(server_property Result)"
+	eventually has_logged "the journal has all changes"
+	eventually has_logged "$store/credentials"
+
+	log=$(journalctl --all)
+	expect "lines with secrets" "" "$(grep -F -e "$AWS_SECRET_ACCESS_KEY" -f $store/key <<<"$log" || true)"
+}
+
+test_server_restarts() {
+	systemctl start gostore-server
+	expect_object
+
+	kill -9 "$(server_property MainPID)"
+	eventually server_has NRestarts 1
+	expect_object
+
+	systemctl restart 'gostore-*'
+	expect_object
+	expect "the other units" inactive "$(property ActiveState "${separate[@]}")"
+}
+
+# systemd must give up on a store that cannot start.
+test_server_losses() {
+	systemctl stop gostore-server
+	mv $store/key key
+	expect_no_start "key is missing"
+	mv key $store/key
+
+	rm -r $store/index
+	expect_no_start "gostore admin $store recover"
+	gostore admin $store recover >/dev/null
+
+	systemctl start gostore-server
+	expect_object
+}
+
+# From here on, the server leaves the default port to gostore-api.
+test_server_settings() {
+	echo S3_ADDRESS=localhost:9100 >/etc/gostore/server.env
+	systemctl restart gostore-server
+
+	AWS_ENDPOINT_URL=http://localhost:9100
+	expect_object
+	systemctl disable --quiet --now gostore-server
 }
 
 test_admin() {
@@ -88,16 +166,21 @@ test_settings() {
 test_upgrade() {
 	local before
 	install -d -o gostore /srv/gostore/{7001,7002}/store
-	systemctl enable --quiet --now "${units[@]}"
-	before=$(property MainPID)
+	systemctl enable --quiet --now "${separate[@]}"
+	systemctl restart 'gostore-*'
+	expect "the server, which is disabled" inactive "$(server_property ActiveState)"
+
+	systemctl enable --quiet --now gostore-server
+	before=$(property MainPID "${units[@]}")
 
 	install_package "$new"
 
 	expect_version 1.0.0
 	expect_units active enabled
-	expect "the processes" "$before" "$(property MainPID)"
-	expect "outdated units" no "$(property NeedDaemonReload)"
+	expect "the processes" "$before" "$(property MainPID "${units[@]}")"
+	expect "outdated units" no "$(property NeedDaemonReload "${units[@]}")"
 	cmp $settings settings.copy
+	expect_object
 }
 
 test_removal() {
@@ -117,6 +200,10 @@ test_reinstallation() {
 
 	expect_units inactive disabled
 	cmp $settings settings.copy
+
+	systemctl start gostore-server
+	expect_object
+	systemctl stop gostore-server
 }
 
 # No systemd runs while the image of a machine is built.
@@ -150,32 +237,39 @@ run_rpm() {
 
 expect_version() {
 	local program
-	for program in gostore-{apiservice,dataservice,maintenance,admin}; do
+	for program in gostore gostore-{apiservice,dataservice,maintenance,admin}; do
 		expect "-version" "$program version $1 go*" "$(as nobody "$program" -version)"
 	done
 }
 
 expect_units() {
-	expect "the units" "$1 $2" "$(property ActiveState) $(property UnitFileState)"
+	expect "the units" "$1 $2" "$(property ActiveState "${units[@]}") $(property UnitFileState "${units[@]}")"
 }
 
-# property NAME prints the different values that the units have.
+# expect_no_start TEXT starts the server. It must log a text, and stay down in the end.
+expect_no_start() {
+	systemctl start gostore-server 2>/dev/null || true # it may return before the program fails
+	eventually server_has ActiveState failed
+	eventually has_logged "$1"
+	systemctl reset-failed gostore-server
+}
+
+has_logged() {
+	journalctl --output cat --unit gostore-server | grep -F "$1"
+}
+
+# server_has NAME VALUE
+server_has() {
+	[ "$(server_property "$1")" = "$2" ]
+}
+
+server_property() {
+	property "$1" gostore-server
+}
+
+# property NAME UNIT... prints the different values that the units have.
 property() {
-	systemctl show --value --property "$1" "${units[@]}" | grep . | sort -u
-}
-
-# as USER COMMAND...
-as() {
-	setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups "${@:2}"
-}
-
-# expect WHAT PATTERN VALUE
-expect() {
-	# shellcheck disable=SC2053 # it is a pattern
-	if [[ $3 != $2 ]]; then
-		echo "error: $1: got '$3', want '$2'" >&2
-		exit 1
-	fi
+	systemctl show --value --property "$@" | grep . | sort -u
 }
 
 main
