@@ -234,6 +234,13 @@ type machine struct {
 	pid      string // of its systemd
 	terminal *console.Terminal
 	names    console.Names
+	typed    map[place]bool // the commands of the pages that have run
+}
+
+// place is a line of a page.
+type place struct {
+	file string
+	line int
 }
 
 func boot(t *testing.T) *machine {
@@ -242,7 +249,7 @@ func boot(t *testing.T) *machine {
 			ci.Missing(t, "it needs root and %s: apt-get install systemd iproute2 jq curl openssl socat", tool)
 		}
 	}
-	m := &machine{dir: t.TempDir(), names: console.Names{}}
+	m := &machine{dir: t.TempDir(), names: console.Names{}, typed: map[place]bool{}}
 	m.pid = keepRunning(t, 1, "testdata/machine.sh", "host1")[0]
 
 	var err error
@@ -321,6 +328,7 @@ func (m *machine) do(t *testing.T, file, heading string, blocks ...int) {
 	t.Log(heading, blocks)
 	for _, block := range blocks {
 		for _, step := range sessionOf(t, file, heading)[block] {
+			m.typed[place{file, step.Line}] = true
 			m.run(t, step)
 		}
 	}
@@ -339,9 +347,11 @@ func (m *machine) run(t *testing.T, step console.Step) {
 	command, err := m.names.Fill(step.Command)
 	require.NoError(t, err)
 	// The page shows only one line of these.
-	isCut := strings.HasPrefix(command, "gostore-admin recover") || command == "gostore-admin upgrade"
-	if command == "gostore-admin status" || strings.HasPrefix(command, "gostore-admin ok-to-stop ") {
-		// The answer is no while maintenance counts, so ask again, as an operator would.
+	admin := strings.Replace(command, "gostore admin $DIR ", "gostore-admin ", 1)
+	isCut := strings.HasPrefix(admin, "gostore-admin recover") || admin == "gostore-admin upgrade"
+	isQuestion := admin == "gostore-admin status" || strings.HasPrefix(admin, "gostore-admin ok-to-stop ")
+	if isQuestion || strings.HasPrefix(command, "journalctl -o cat -u gostore-server ") {
+		// The answer is no while maintenance counts or journald reads, so ask again, as an operator would.
 		command = fmt.Sprintf("until %s >answer 2>/dev/null; do sleep 0.5; done; cat answer", command)
 		isCut = true
 	}

@@ -70,11 +70,13 @@ func TestManualOfOldRelease(t *testing.T) {
 
 // installServers installs units that stand for both servers, and enters them in store.env.
 func (m *machine) installServers(t *testing.T) {
-	script, err := os.ReadFile("testdata/servers.sh")
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(m.dir, "servers.sh"), script, 0o644))
+	m.installUnits(t, m.runServers(t))
+}
 
-	m.sh(t, "("+m.runServers(t)+`; bash servers.sh "$RABBITMQ_SERVER" "$ES_SERVER")`)
+// installUnits is like installServers, for the running servers that some settings name.
+func (m *machine) installUnits(t *testing.T, settings string) {
+	m.copyScript(t, "servers.sh")
+	m.sh(t, "("+settings+`; bash servers.sh "$RABBITMQ_SERVER" "$ES_SERVER")`)
 }
 
 // requireClosed tries what a stranger without a key could do, as a local user. The same commands must work for root.
