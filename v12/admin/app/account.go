@@ -46,7 +46,7 @@ func (a *admin) runAccount(cmd *cobra.Command, args []string) error {
 	}
 	defer metadata.Close()
 
-	err = checkIndex(cmd.Context(), metadata) // a recovery would discard a change to an outdated index
+	err = a.checkBeforeChange(cmd.Context(), metadata)
 	if errors.Is(err, es.ErrLost) {
 		return fmt.Errorf("if the store is new, start an API service first; otherwise %w", err)
 	}

@@ -43,7 +43,7 @@ func (a *admin) onIndex(run func(context.Context, *es.Client, []string) error) a
 		}
 		defer metadata.Close()
 
-		if err := checkIndex(cmd.Context(), metadata); err != nil {
+		if err := a.checkBeforeChange(cmd.Context(), metadata); err != nil {
 			return err
 		}
 		return run(cmd.Context(), metadata, args)

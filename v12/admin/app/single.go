@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"gostore/chapter12/es"
 	"gostore/common/service"
 )
 
@@ -68,6 +69,23 @@ func (a *admin) unavailable() error {
 		return nil
 	}
 	return a.single.Unavailable
+}
+
+// checkBeforeChange returns an error if the index is outdated, because a recovery would discard the
+// change. In such a store, a restored index is a copy of its files, and only the disks can reveal that.
+func (a *admin) checkBeforeChange(ctx context.Context, metadata *es.Client) error {
+	if err := checkIndex(ctx, metadata); err != nil || a.single == nil {
+		return err
+	}
+
+	c, err := a.connect(ctx)
+	if errors.Is(err, es.ErrOutdated) {
+		return err
+	}
+	if err == nil { // other problems of the disks must not keep the operator from revoking a key
+		c.close()
+	}
+	return nil
 }
 
 // checkAvailable returns an error if cmd cannot run. A question gives that as the reason of its no.
