@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -14,7 +15,16 @@ func HasAdmin(chapter string) bool { return Has(chapter, "admin") }
 
 // Admin returns the operator's command with the settings of this store. The caller runs it.
 func (c *Cluster) Admin(ctx context.Context, args ...string) *Cmd {
-	return c.adminProcess().Cmd(ctx, args...)
+	p := c.adminProcess()
+	return p.Cmd(ctx, slices.Concat(p.args, args)...)
+}
+
+// AdminName returns how the advice of this store begins the operator's commands.
+func (c *Cluster) AdminName() string {
+	if c.Server != nil {
+		return "gostore admin " + Quote(c.ServerDir())
+	}
+	return "gostore-admin"
 }
 
 // AdminCommand returns the shell command that Admin runs, without arguments. It contains secrets.
@@ -22,6 +32,11 @@ func (c *Cluster) AdminCommand() string { return c.adminProcess().commandWithSec
 
 func (c *Cluster) adminProcess() *Process {
 	p := c.process("admin", "admin", "")
+	if c.Server != nil {
+		p.program = c.Server.program
+		p.args = []string{"admin", c.ServerDir()}
+	}
+
 	p.Env[0] = "ACCOUNTS_KEY=" + cmp.Or(c.cfg.AccountsKey, AccountsKey) // in place of LISTEN_ADDRESS
 	p.Env = append(p.Env, "S3_ROOT_KEY="+cmp.Or(c.cfg.RootKey, rootKey))
 	return p

@@ -1,7 +1,8 @@
 // Package cluster runs a chapter's programs as separate processes, each with its own port and
 // STORE_ROOT. Tests, and the page that startup.sh serves, stop, kill and freeze them.
 //
-// In a [Simulation] the same programs are function calls, and a test uses them in the same way.
+// In a [Simulation] the same programs are function calls, and a test uses them in the same way. With
+// [Config.Server] they are the parts of one process.
 package cluster
 
 import (
@@ -75,6 +76,13 @@ type Config struct {
 	// Machines is the network that all addresses belong to; nil for that of this machine.
 	Machines Machines
 
+	// Server runs "gostore server" in place of the services, on the first of APIServices, S3 and
+	// DebugAddresses. It needs no Servers. See server.go.
+	Server bool
+	// Refused is called when a caller treats a part of that process as a program, before the call
+	// fails with ErrOneProcess. A test may skip itself there. It may be nil.
+	Refused func()
+
 	// DebugInfo makes Start build programs in which a debugger can set breakpoints.
 	DebugInfo bool
 	// TLS holds the certificates of the services and of the health checks; nil for plain HTTP.
@@ -90,6 +98,7 @@ type Config struct {
 type Cluster struct {
 	API, Data   []*Process // while AddData may run, use DataServices instead of Data
 	Maintenance *Process   // nil if none runs
+	Server      *Process   // nil without Config.Server
 
 	cfg      Config
 	prefix   string      // of the cluster's exchanges and index
@@ -236,6 +245,9 @@ func (c *Cluster) plan() error {
 		c.cfg.Env = append(c.cfg.Env, c.cfg.TLS.Env()...)
 	}
 
+	if c.cfg.Server {
+		return c.planServer()
+	}
 	if Single(c.cfg.Chapter) {
 		if err := c.planSingle(); err != nil {
 			return err
@@ -384,6 +396,10 @@ func (c *Cluster) resume(ctx context.Context, await func(context.Context, []*Pro
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 
+	if c.Server != nil {
+		return c.resumeServer(ctx)
+	}
+
 	others := c.All()[len(c.Data):]
 	for _, group := range [][]*Process{c.Data, others} {
 		for _, p := range group {
@@ -420,11 +436,24 @@ func (c *Cluster) All() []*Process {
 	return all
 }
 
+// Running is like All, but has "gostore server" in place of its parts.
+func (c *Cluster) Running() []*Process {
+	if c.Server != nil {
+		return []*Process{c.Server}
+	}
+	return c.All()
+}
+
 // Stop stops the API services, then maintenance, whose journal records their last writes, and then
 // the data services, which both need. It kills services that do not stop within 15 s, and returns
 // an error for them. It deletes the cluster's exchanges, and its index unless Config.Index names
 // one. When it returns, no process of the cluster is left.
 func (c *Cluster) Stop() error {
+	if c.Server != nil {
+		stopErr := c.Server.Stop()
+		return errors.Join(stopErr, c.killLeftovers())
+	}
+
 	maintenance := c.All()[len(c.Data)+len(c.API):] // none before chapter 8
 
 	// Every step runs even after an error, so that nothing is left behind.
@@ -485,7 +514,7 @@ func stopAll(processes []*Process) error {
 
 // WriteLogs writes the end of every service's log, to explain a failed test.
 func (c *Cluster) WriteLogs(w io.Writer) {
-	for _, p := range c.All() {
+	for _, p := range c.Running() {
 		fmt.Fprintf(w, "--- %s (%s)\n%s\n", p.Name, p.Address, p.LogTail()) //nolint:errcheck // nowhere to report it
 	}
 }

@@ -46,6 +46,7 @@ type Process struct {
 	network service.Network // for clients of the service
 	secure  *tls.Config     // for clients of the service; nil for plain HTTP
 
+	server      *Process          // the process that this is a part of, or nil
 	secretFiles map[string]string // by the name of a setting: the file that may have its value
 
 	mu  sync.Mutex
@@ -112,14 +113,14 @@ func (p *Process) Cmd(ctx context.Context, args ...string) *Cmd {
 }
 
 // PID returns the process id of the latest run, which must not be simulated.
-func (p *Process) PID() int { return p.latest().PID() }
+func (p *Process) PID() int { return p.Whole().latest().PID() }
 
 // Host returns the end of the network that the latest run has, which must be simulated.
 func (p *Process) Host() *memnet.Host { return p.latest().run.(*call).host }
 
 // Exited returns a channel that is closed when the latest run has ended, or nil before the first.
 func (p *Process) Exited() <-chan struct{} {
-	cmd := p.latest()
+	cmd := p.Whole().latest()
 	if cmd == nil {
 		return nil
 	}
@@ -177,6 +178,10 @@ func (p *Process) healthy(ctx context.Context) error {
 // an error. An exit status other than 0 is also an error.
 // If the process is not running, Stop does nothing.
 func (p *Process) Stop() error {
+	if err := p.refuseIfPart(); err != nil {
+		return err
+	}
+
 	cmd := p.latest()
 	if cmd == nil || hasEnded(cmd.exited) {
 		return nil
@@ -207,6 +212,9 @@ func hasEnded(exited <-chan struct{}) bool {
 
 // Kill sends SIGKILL and waits until the process has ended.
 func (p *Process) Kill() {
+	if err := p.refuseIfPart(); err != nil {
+		panic(err) // otherwise a test would pass without its fault
+	}
 	if cmd := p.latest(); cmd != nil {
 		cmd.Kill()
 	}
@@ -214,6 +222,9 @@ func (p *Process) Kill() {
 
 // Freeze sends SIGSTOP: the process's ports accept connections, but nothing responds.
 func (p *Process) Freeze() error {
+	if err := p.refuseIfPart(); err != nil {
+		return err
+	}
 	if err := p.latest().run.freeze(); err != nil {
 		return fmt.Errorf("freeze %s: %w", p.Name, err)
 	}
@@ -222,6 +233,9 @@ func (p *Process) Freeze() error {
 
 // Thaw sends SIGCONT.
 func (p *Process) Thaw() error {
+	if err := p.refuseIfPart(); err != nil {
+		return err
+	}
 	if err := p.latest().run.thaw(); err != nil {
 		return fmt.Errorf("thaw %s: %w", p.Name, err)
 	}
