@@ -45,7 +45,7 @@ func rewindBringsBack(t *testing.T, s *suite.Store) {
 	b.put("empty", "rubbish")
 	b.put("revived", "rubbish")
 	b.put("new", "rubbish")
-	attacked, versions, files := b.readAll(keys), b.versions(), s.ObjectFiles(t)
+	attacked, versions, files := b.readAll(keys), b.versions(), s.ObjectFiles(t, s.Cluster.Data...)
 
 	want := map[string]string{
 		"overwritten": "restore", "retagged": "restore", "deleted": "restore", "native": "restore", "empty": "restore",
@@ -66,7 +66,7 @@ func rewindBringsBack(t *testing.T, s *suite.Store) {
 	require.Equal(t, before, b.readAll(keys))
 	require.Subset(t, b.versions(), versions)
 	require.Len(t, b.versions(), len(versions)+len(want))
-	require.ElementsMatch(t, files, s.ObjectFiles(t))
+	require.ElementsMatch(t, files, s.ObjectFiles(t, s.Cluster.Data...))
 
 	second := b.rewind(good)
 	require.Zero(t, second.code)
@@ -100,7 +100,7 @@ func rewindRefuses(t *testing.T, s *suite.Store) {
 	run(t, s, no("versioning is not enabled"), b.rewindArgs(good, "--dry-run")...)
 	b.setVersioning("Enabled")
 
-	run(t, s, no("no bucket.*gostore-admin usage"), "rewind", "missing", "--to", good)
+	run(t, s, no("no bucket.*"+adminPattern(s)+" usage"), "rewind", "missing", "--to", good)
 	run(t, s, no("in the future.*check the date and the zone"), b.rewindArgs(inDays(1))...)
 	run(t, s, no("had no object.*choose another time"), b.rewindArgs(tooEarly)...)
 	run(t, s, no("had no object"), b.rewindArgs(moment(t))...)
@@ -112,11 +112,14 @@ func rewindRefuses(t *testing.T, s *suite.Store) {
 	require.NoError(t, err, "%s", out)
 	require.Equal(t, "old", b.read("key").body)
 
-	undo := regexp.MustCompile(`^to undo this: gostore-admin (.*)`).FindSubmatch(out)
+	undo := regexp.MustCompile("^to undo this: " + adminPattern(s) + " (.*)").FindSubmatch(out)
 	require.NotNil(t, undo, "%s", out)
 	run(t, s, yes("keys hidden: +1 "), strings.Fields(string(undo[1]))...)
 	require.Zero(t, b.read("key"))
 }
+
+// adminPattern returns a regular expression for the beginning of a command in the store's advice.
+func adminPattern(s *suite.Store) string { return regexp.QuoteMeta(s.Cluster.AdminName()) }
 
 // rewindNamesDoubts removes versions, documents and shards. The command must name those keys, and rewind the others.
 func rewindNamesDoubts(t *testing.T, s *suite.Store) {
@@ -289,7 +292,7 @@ func rewindBesideRules(t *testing.T, s *suite.Store) {
 		s3.Configuration(s3.Rule("covered/", expireOld), disabled, s3.Rule("expiring/", s3.AfterADay)))
 
 	const removal = `rule "covered/" covers 2 keys.*would remove 4 of their versions.* 3 days after each was hidden`
-	run(t, s, no(removal+".*gostore-admin pause.*--accept-removals"), b.rewindArgs(good)...)
+	run(t, s, no(removal+".*"+adminPattern(s)+" pause.*--accept-removals"), b.rewindArgs(good)...)
 	run(t, s, yes("(?s)"+removal+".*this is refused"), b.rewindArgs(good, "--dry-run")...)
 	require.Len(t, b.versions(), 8)
 
