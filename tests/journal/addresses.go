@@ -14,6 +14,7 @@ import (
 // disksHaveNewAddresses moves two disks, and then all of them while the index is lost. No old
 // address may count as a data service that is down, or that has a later end of the journal.
 func disksHaveNewAddresses(t *testing.T, s *suite.Store) {
+	s.NeedPrograms(t, "it gives the data services other addresses")
 	j, body := withObject(t, s.Maintained(t, "DEAD_AGE=1h"))
 	j.awaitHealthyStore()
 

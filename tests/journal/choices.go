@@ -109,7 +109,7 @@ func choiceOfOlderIndex(t *testing.T, s *suite.Store) {
 	restore := e.snapshot()
 	want := e.change()
 	e.sync()
-	require.NoError(t, e.Cluster.Maintenance.Stop())
+	require.NoError(t, e.Cluster.Maintenance.Whole().Stop())
 	restore()
 
 	got := e.compare("--dry-run")
@@ -119,7 +119,7 @@ func choiceOfOlderIndex(t *testing.T, s *suite.Store) {
 
 	out := e.printRecover("--dry-run")
 	require.Contains(t, out, `it loses versions: 1, such as "`+e.bucket.Name+`/added"`)
-	require.Contains(t, out, "on purpose: gostore-admin recover\n")
+	require.Contains(t, out, "on purpose: "+e.Cluster.AdminName()+" recover\n")
 
 	e.recover()
 	e.requireChanged()
@@ -162,7 +162,7 @@ func choiceWithLostSegment(t *testing.T, s *suite.Store) {
 	j.Put(t, "lost", suite.NewBody(10))
 	j.sync()
 
-	require.NoError(t, j.Cluster.Maintenance.Stop())
+	require.NoError(t, j.Cluster.Maintenance.Whole().Stop())
 	j.destroy(j.pointer())
 	restore()
 

@@ -40,7 +40,7 @@ type agingStore struct {
 
 func newAgingStore(t *testing.T, s *suite.Store) *agingStore {
 	if !s.IsSimulated() {
-		t.Skip("it would wait for an hour")
+		s.Skip(t, "it would wait for an hour")
 	}
 
 	s = s.Maintained(t, fmt.Sprint("LIFECYCLE_DAY=", lifetime), fmt.Sprint("UPLOAD_AGE=", lifetime))

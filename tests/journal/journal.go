@@ -186,9 +186,9 @@ func rollbackOnPurpose(t *testing.T, s *suite.Store) {
 	restore := j.snapshot()
 	b.Owner(t, 0).Want(t, "200", "PUT /key", "unwanted")
 	j.sync()
-	require.NoError(t, j.Cluster.Maintenance.Stop())
+	require.NoError(t, j.Cluster.Maintenance.Whole().Stop())
 	restore()
-	require.NoError(t, j.Cluster.Maintenance.Start())
+	require.NoError(t, j.Cluster.Maintenance.Whole().Resume())
 	j.awaitRefusal(b)
 	j.recover("--accept-rollback")
 	j.sync()
@@ -366,7 +366,7 @@ func segmentsAreLost(t *testing.T, s *suite.Store) {
 		j.sync()
 		segments = append(segments, j.pointer())
 	}
-	require.NoError(t, j.Cluster.Maintenance.Stop())
+	require.NoError(t, j.Cluster.Maintenance.Whole().Stop())
 	j.destroy(segments[1])
 	j.destroy(segments[3])
 	j.loseMetadata()
@@ -377,7 +377,7 @@ func segmentsAreLost(t *testing.T, s *suite.Store) {
 	require.Equal(t, 1, j.recover("--accept-loss").Gaps)
 	b.RequireBody(t, "key", "third")
 	require.Equal(t, "4", s3.NumberOf(s3.IDOf(b.Owner(t, 1).Want(t, "200", "PUT /key", "new"))))
-	require.NoError(t, j.Cluster.Maintenance.Start())
+	require.NoError(t, j.Cluster.Maintenance.Whole().Resume())
 	j.sync()
 }
 

@@ -66,11 +66,19 @@ func (j journaled) elastic(request, body string) string {
 }
 
 func (j journaled) loseMetadata() {
+	if j.isServerStopped() {
+		require.NoError(j.t, os.RemoveAll(j.indexDir()))
+		return
+	}
 	j.DeleteIndices(j.t, j.Cluster.Index())
 }
 
 // snapshot copies the index. restore puts the copy in its place, with a new history, like a real restore.
 func (j journaled) snapshot() (restore func()) {
+	if suite.IsServer() {
+		return j.copyIndexDir()
+	}
+
 	j.elastic("PUT /@/_block/write", "")
 	j.elastic("POST /@/_clone/@-snapshot", "")
 	j.elastic("PUT /@/_settings", `{"index.blocks.write":null}`)
@@ -80,9 +88,15 @@ func (j journaled) snapshot() (restore func()) {
 	}
 }
 
-// awaitRefusal waits until both APIs of all API services ask for a recovery.
+// awaitRefusal waits until both APIs of all API services ask for a recovery. A server without an index does not
+// even start.
 func (j journaled) awaitRefusal(b *s3.Bucket) {
 	j.t.Helper()
+	if j.isServerStopped() {
+		require.ErrorContains(j.t, j.Cluster.Resume(j.t.Context()), " recover")
+		return
+	}
+
 	for i, api := range j.API {
 		suite.Eventually(j.t, suite.MaintenanceTimeout, func() error {
 			native, _ := j.Do(j.t.Context(), http.MethodGet, suite.ObjectURL(api, "any"), nil)
@@ -138,6 +152,8 @@ func (j journaled) recover(flags ...string) recovered {
 	j.t.Helper()
 	r, err := j.tryRecover(flags...)
 	require.NoError(j.t, err)
+	j.startStoppedServer()
+
 	name, body := suite.NewName(), suite.NewBody(suite.Wide)
 	for _, api := range j.API {
 		suite.Eventually(j.t, suite.MaintenanceTimeout, func() error { return j.TryPut(j.t.Context(), api, name, body) })
@@ -246,9 +262,13 @@ func useBucket(ctx context.Context, u s3.User, n int) (check func() error, err e
 // after new disks have joined, and maintenance has been at work.
 func (l *mixedLoad) survive(complete time.Time) {
 	id, dead := l.Cluster.StoreID(), l.Cluster.Data[1:3]
+	if suite.IsServer() { // so that it loses the directory of the index
+		l.Cluster.Server.Kill()
+	}
+
 	l.loseMetadata()
 	for _, p := range dead {
-		p.Kill()
+		p.Whole().Kill()
 		require.NoError(l.t, os.RemoveAll(p.Root))
 	}
 	l.stop()

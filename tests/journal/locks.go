@@ -146,7 +146,7 @@ func locksAreRecovered(t *testing.T, s *suite.Store) {
 	j.sync()
 	want := b.describe()
 
-	j.Cluster.Maintenance.Kill()
+	j.preventCheckpoints()
 	j.deleteDocuments(b.name+"/extended_1", b.name+"/released_1")
 	r := j.recover("--undelete")
 	require.Equal(t, 2, r.Undeleted)
@@ -164,7 +164,7 @@ func locksAreRecovered(t *testing.T, s *suite.Store) {
 	b.setHold(released, "OFF")
 	j.sync()
 
-	require.NoError(t, j.Cluster.Maintenance.Stop())
+	require.NoError(t, j.Cluster.Maintenance.Whole().Stop())
 	restore()
 	got := j.compare("--dry-run")
 	require.Equal(t, []undone{{"releases", 1, []string{b.name + "/released"}, true}}, got.JournalWins)

@@ -99,13 +99,15 @@ func rollbackIsPrivate(t *testing.T, s *suite.Store) {
 	u.Want(t, "200", "PUT /key", "given up")
 	j.sync()
 
-	require.NoError(t, j.Cluster.Maintenance.Stop())
+	require.NoError(t, j.Cluster.Maintenance.Whole().Stop())
 	restore()
 	require.Equal(t, []access{{b.Name}}, j.recover("--accept-rollback").Private)
 	j.awaitAnonymous(u, http.StatusForbidden)
 
 	_, err := j.tryRecover("--undelete")
-	require.ErrorContains(t, err, "older than the last recovery")
+	if !suite.IsServer() { // its maintenance may already have journaled the new index
+		require.ErrorContains(t, err, "older than the last recovery")
+	}
 	u.Want(t, "404 NoSuchKey", "GET /key", "")
 }
 
@@ -190,14 +192,16 @@ func undelete(t *testing.T, s *suite.Store) {
 	u.Want(t, "200", "PUT /key?tagging", s3.OneTag)
 	u.Want(t, "200", "PUT ?acl", "", "X-Amz-Acl", "public-read")
 	j.sync()
-	j.Cluster.Maintenance.Kill()
+	j.preventCheckpoints()
 
 	for i := range 20 {
 		j.deleteDocuments(fmt.Sprint(i, "_1"))
 	}
 	j.destroy(pointer{Blob: hash.Of(bodies[0]).Hex()})
 	suite.RequireError(t, http.StatusNotFound, j.Get(t, "1"))
-	require.Contains(t, j.printRecover(), "--undelete")
+	if !suite.IsServer() { // it gives no such hint, because its index has no port
+		require.Contains(t, j.printRecover(), "--undelete")
+	}
 
 	r := j.recover("--undelete")
 	require.Equal(t, 20, r.Undeleted)

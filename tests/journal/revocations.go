@@ -27,14 +27,17 @@ func accountsAreRecovered(t *testing.T, s *suite.Store) {
 	j.requireSealed(kept.Secret)
 
 	s3.RunAccount(t, j.Store, "remove", removed.Key)
-	j.Cluster.Maintenance.Kill()
+	j.Cluster.Maintenance.Whole().Kill()
 	j.loseMetadata()
 
 	withoutKey := j.Cluster.Admin(t.Context(), "recover")
-	withoutKey.Env = append(withoutKey.Env, "ACCOUNTS_KEY=")
+	if !suite.IsServer() { // all its commands need the key
+		withoutKey.Env = append(withoutKey.Env, "ACCOUNTS_KEY=")
+	}
 	out, err := withoutKey.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.NotContains(t, string(out), undoneWarning)
+	j.startStoppedServer()
 
 	kept.AwaitOutcome(t, "200")
 	removed.AwaitOutcome(t, unknownKey)
@@ -83,22 +86,26 @@ func accountsInSnapshot(t *testing.T, s *suite.Store) {
 	added := j.newAccount("added")
 	j.sync()
 
-	require.NoError(t, j.Cluster.Maintenance.Stop())
+	require.NoError(t, j.Cluster.Maintenance.Whole().Stop())
 	restore()
 	removed.AwaitOutcome(t, "503 ServiceUnavailable")
 
 	// The recovery would discard this change, so the command must not report success.
 	out, err := j.Cluster.Admin(t.Context(), "account", "remove", removed.Key).CombinedOutput()
 	require.Error(t, err, "an outdated index was changed")
-	require.Contains(t, string(out), "admin recover")
+	require.Contains(t, string(out), j.Cluster.AdminName()+" recover")
 
 	first := j.recover()
 	require.NotContains(t, strings.Join(first.Warnings, "\n"), undoneWarning)
 	added.AwaitOutcome(t, "200")
 	removed.AwaitOutcome(t, unknownKey)
 
-	j.elastic("DELETE /"+first.Index, "")
-	j.elastic("POST /@-snapshot/_clone/@", `{"settings":{"index.blocks.write":null}}`)
+	if suite.IsServer() {
+		restore()
+	} else {
+		j.elastic("DELETE /"+first.Index, "")
+		j.elastic("POST /@-snapshot/_clone/@", `{"settings":{"index.blocks.write":null}}`)
+	}
 	require.Contains(t, j.printRecover("--accept-rollback"), undoneWarning)
 	removed.AwaitOutcome(t, "200")
 	added.AwaitOutcome(t, unknownKey)

@@ -15,7 +15,7 @@ func lastRound(t *testing.T, s *suite.Store) {
 	body := suite.NewBody(10)
 	j.sync() // the next regular round is two seconds away
 	j.Put(t, "name", body)
-	require.NoError(t, j.Cluster.Maintenance.Stop())
+	require.NoError(t, j.Cluster.Maintenance.Whole().Stop())
 
 	j.loseMetadata()
 	j.recover()
@@ -61,7 +61,7 @@ func absorbingSegmentIsLost(t *testing.T, s *suite.Store) {
 	version := j.elastic(fmt.Sprint("GET /@-journal/_doc/(journal)_", j.pointer().Number), "")
 	require.Regexp(t, `"blobs":\[[^\]]*`+small.Blob, version, "the absorbed segment is an orphan")
 
-	j.Cluster.Maintenance.Kill()
+	j.Cluster.Maintenance.Whole().Kill()
 	j.destroy(j.pointer())
 	j.loseMetadata()
 	require.Len(t, j.recover("--accept-loss").Unreadable, 1)

@@ -75,7 +75,9 @@ func accountCommands(t *testing.T, s *suite.Store) {
 	requireAccountError(t, s, "need no reset", "reset")
 	requireAccountError(t, s, "S3_ACCOUNTS", "remove "+key, "S3_ACCOUNTS=accounts.json")
 	requireAccountError(t, s, "ACCOUNTS_KEY", "remove "+key, "ACCOUNTS_KEY=")
-	requireAccountError(t, s, "start an API service first", "set alice photos", "ES_INDEX="+b.Name)
+	if !suite.IsServer() { // it has only one index
+		requireAccountError(t, s, "start an API service first", "set alice photos", "ES_INDEX="+b.Name)
+	}
 
 	second := first
 	second.Secret = RunAccount(t, s, "rotate", key)
@@ -110,6 +112,7 @@ func isAccountsWrite(r *http.Request) bool {
 
 // accountsChangeAtOnce removes an account between the read and the write of another command. It must stay removed.
 func accountsChangeAtOnce(t *testing.T, s *suite.Store) {
+	s.NeedPrograms(t, suite.NeedsProxy)
 	s.NeedProcesses(t)
 	removed := rand.Text()
 	added := rand.Text()
@@ -136,6 +139,7 @@ func accountsChangeAtOnce(t *testing.T, s *suite.Store) {
 
 // accountWriteFails checks that a new secret is printed if it is durable, and only then.
 func accountWriteFails(t *testing.T, s *suite.Store) {
+	s.NeedPrograms(t, suite.NeedsProxy)
 	u := addAccount(t, NewBucket(t, s).Owner(t, 0), cluster.Account{})
 	proxy, setFault := s.Gates.HTTP(t, s.Servers.URLs().Elasticsearch)
 
@@ -186,11 +190,15 @@ func s3BucketPatterns(t *testing.T, s *suite.Store) {
 func restartFirstAPI(t *testing.T, s *suite.Store, settings ...string) {
 	t.Helper()
 
-	api := s.Cluster.API[0]
+	api := s.Cluster.API[0].Whole()
 	api.Kill()
 	api.Env = slices.Concat(api.Env, settings)
 	require.NoError(t, api.Start())
 	suite.Eventually(t, time.Minute, func() error { return hasText(s, api.URL()+"/healthz", "ok\n") })
+
+	if suite.IsServer() { // the other parts have restarted too
+		suite.AwaitHealthy(t, s.Cluster.All()...)
+	}
 }
 
 // requireAPIRefuses requires that an API service with this setting exits with an error.
@@ -226,7 +234,7 @@ func accountsKeyChanges(t *testing.T, s *suite.Store) {
 	root := b.Owner(t, 0)
 	u := addAccount(t, root, cluster.Account{Write: []string{b.Name}})
 
-	const wrongKey = "ACCOUNTS_KEY is wrong"
+	const wrongKey = "is wrong, or their document"
 	for _, args := range []string{"", "set bob photos", "reseal"} {
 		requireAccountError(t, s, wrongKey, args, "ACCOUNTS_KEY="+newKey)
 	}
@@ -239,7 +247,9 @@ func accountsKeyChanges(t *testing.T, s *suite.Store) {
 	require.NoError(t, err)
 	u.AwaitOutcome(t, "503 ServiceUnavailable")
 	require.NoError(t, hasText(s, s.API[0]+"/healthz", wrongKey))
-	requireAPIRefuses(t, s, "ACCOUNTS_KEY="+newKey, wrongKey)
+	if !suite.IsServer() { // it has no second API service
+		requireAPIRefuses(t, s, "ACCOUNTS_KEY="+newKey, wrongKey)
+	}
 	require.Contains(t, Field(u.Want(t, "503 ServiceUnavailable", "GET ", ""), "Message"), wrongKey)
 	suite.AwaitLine(t, s.Cluster.API[0].LogFile(), "level=ERROR .*"+wrongKey)
 	root.Want(t, "200", "GET ", "")
@@ -321,6 +331,7 @@ func accountsGoStale(t *testing.T, s *suite.Store) {
 
 // accountsCloseTheStore checks that no missing or leftover setting opens the native API of a store with accounts.
 func accountsCloseTheStore(t *testing.T, s *suite.Store) {
+	s.NeedPrograms(t, "it needs an API service without a key")
 	s = s.Another(t, func(cfg *cluster.Config) { cfg.Env = append(cfg.Env, "NATIVE_API=", "ACCOUNTS_KEY=") })
 	root := NewBucket(t, s).Owner(t, 0)
 	root.URL = s.API[0]

@@ -216,6 +216,7 @@ func (i interruption) fault(t *testing.T, s *suite.Store) gate.Fault {
 // restart kills a service if it is still running, and starts it again.
 func restart(t *testing.T, s *suite.Store, p *cluster.Process) {
 	t.Helper()
+	p = p.Whole()
 	p.Kill()
 	require.NoError(t, p.Start())
 	require.NoError(t, p.AwaitHealthy(t.Context()))

@@ -121,7 +121,7 @@ func s3ObjectsExpire(t *testing.T, s *suite.Store) {
 		Rule("young/", "<Expiration><Days>"+never+"</Days></Expiration>")))
 	awaitVersions(t, b, "logs null", "logs/old 1", "disabled/a null", "young/a null", "young/native 1")
 	other.RequireBody(t, "logs/a", "1")
-	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: object expired" rule=logs/ name="`+b.Name+`/logs/a" version=2`)
+	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: object expired".* rule=logs/ name="`+b.Name+`/logs/a" version=2`)
 	s.RequireGone(t, native)
 }
 
@@ -146,7 +146,7 @@ func s3VersionsExpire(t *testing.T, s *suite.Store) {
 		Rule("marker", markers+old(days)), Rule("hidden", markers), Rule("all", AfterADay+old(days))))
 	awaitVersions(t, b, "expired 1", "expired 2", "expired 3", "expired 4 marker", "days 3", "number 2", "number 3",
 		"both 1", "both 2", "both 3", "hidden 1", "hidden 2", "hidden 3", "hidden 4 marker")
-	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: old version removed" rule=number name=\S+ version=1`)
+	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: old version removed".* rule=number name=\S+ version=1`)
 }
 
 // s3UploadsExpire checks that a rule replaces UPLOAD_AGE for its prefix, whether it is shorter or longer.
@@ -160,7 +160,7 @@ func s3UploadsExpire(t *testing.T, s *suite.Store) {
 	plain, _ := BeginUpload(t, u, "/plain", "body")
 	long, parts := BeginUpload(t, u, "/long", "body")
 	u.Want(t, "200", "PUT ?lifecycle", Configuration(Rule("short", after("1")), Rule("long", after(never))))
-	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: upload aborted" rule=short`)
+	suite.AwaitLine(t, s.Cluster.Maintenance.LogFile(), `lifecycle: upload aborted".* rule=short`)
 	u.Want(t, "404 NoSuchUpload", "GET "+short, "")
 	u.Want(t, "200", "GET "+plain, "")
 	s.RestartMaintenance(t, "UPLOAD_AGE=1ms")

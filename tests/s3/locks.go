@@ -463,5 +463,7 @@ func s3ComplianceIsLimited(t *testing.T, s *suite.Store) {
 	u.Want(t, "200", "PUT /key", "body")
 	u.requireDefault(t, "/key", compliance, 100, began)
 
-	requireAPIRefuses(t, s, "MAX_COMPLIANCE_DAYS=0", "MAX_COMPLIANCE_DAYS")
+	if !suite.IsServer() { // it has no second API service
+		requireAPIRefuses(t, s, "MAX_COMPLIANCE_DAYS=0", "MAX_COMPLIANCE_DAYS")
+	}
 }

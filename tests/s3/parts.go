@@ -289,7 +289,7 @@ func s3TooManyPieces(t *testing.T, s *suite.Store) {
 // s3ListingOfLongLists compares two pages of 1,000 keys, one of them with 20 objects of the most pieces there can be.
 func s3ListingOfLongLists(t *testing.T, s *suite.Store) {
 	if !suite.IsLong() {
-		t.Skip("long form only: it measures time")
+		s.Skip(t, "long form only: it measures time")
 	}
 	s = s.Another(t, func(*cluster.Config) {})
 	require.NoError(t, s.Cluster.Maintenance.Stop())

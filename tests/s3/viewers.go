@@ -93,7 +93,7 @@ func requireLargePutWaits(t *testing.T, greedy User, finish func() suite.Answer)
 // requests must work meanwhile, and no byte may be stored twice.
 func s3Viewers(t *testing.T, s *suite.Store) {
 	if !suite.IsLong() {
-		t.Skip("it takes minutes, and 5 GiB of disk space: .ci/full viewers")
+		s.Skip(t, "it takes minutes, and 5 GiB of disk space: .ci/full viewers")
 	}
 	const (
 		viewers = 300

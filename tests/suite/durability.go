@@ -106,7 +106,12 @@ func storeRootInUse(t *testing.T, s *Store) {
 // restartWith restarts processes with an additional environment variable.
 func (s *Store) restartWith(t *testing.T, processes []*cluster.Process, setting string) {
 	t.Helper()
+	if s.isPaused { // in place of a stopped maintenance program, which would start now
+		s.setPaused(t, false)
+	}
+
 	for _, p := range processes {
+		p = p.Whole()
 		require.NoError(t, p.Stop())
 		p.Env = append(p.Env, setting)
 	}

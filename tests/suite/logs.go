@@ -49,7 +49,7 @@ func (l *failureLogs) show(t testing.TB, store *cluster.Cluster, since time.Time
 	printf(t, "\n") // the line with the promise may still be open
 
 	var lines []logLine
-	for _, p := range store.All() {
+	for _, p := range store.Running() {
 		log, err := os.ReadFile(p.LogFile())
 		if err != nil {
 			printf(t, "%s has no log: %v\n", p.Name, err)
@@ -85,7 +85,7 @@ func (l *failureLogs) wereShown(store *cluster.Cluster) bool {
 func (l *failureLogs) save(test string, store *cluster.Cluster, lines []logLine) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "==== %s\n", test)
-	for _, p := range store.All() {
+	for _, p := range store.Running() {
 		fmt.Fprintf(&text, "%s is at %s\n", p.Name, p.Address)
 	}
 	for _, line := range lines {

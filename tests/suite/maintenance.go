@@ -93,9 +93,13 @@ func (s *Store) Collected(t *testing.T, settings ...string) *Store {
 	return s
 }
 
-// RestartMaintenance restarts the maintenance program with another setting.
+// RestartMaintenance restarts the maintenance program with another setting. With -server, all parts
+// restart and get it.
 func (s *Store) RestartMaintenance(t *testing.T, setting string) {
 	t.Helper()
+	if IsServer() {
+		setting = forAllParts(setting)
+	}
 	s.restartWith(t, []*cluster.Process{s.Cluster.Maintenance}, setting)
 }
 

@@ -66,7 +66,7 @@ func (r *report) printPromise(t *testing.T, test string) {
 }
 
 // Skip ends a test that cannot check anything in this run. The reason appears below its promise.
-func (s *Store) Skip(t *testing.T, reason string) {
+func (s *Store) Skip(t testing.TB, reason string) {
 	t.Helper()
 	s.report.addReason(t, reason)
 	t.Skip(notChecked(reason))
@@ -82,7 +82,7 @@ func (s *Store) Missing(t *testing.T, reason string) {
 func notChecked(what string) string { return locale.Say("not checked: %s", "未检查：%s", what) }
 
 // addReason records why a test is skipped. On a nil report it does nothing.
-func (r *report) addReason(t *testing.T, reason string) {
+func (r *report) addReason(t testing.TB, reason string) {
 	if r == nil {
 		return
 	}

@@ -37,6 +37,10 @@ func (s *Store) segments(t *testing.T) map[string]bool {
 	if !journaling().has(s.chapter) {
 		return nil
 	}
+	if IsServer() {
+		return s.namedSegments(t)
+	}
+
 	hashes := map[string]bool{}
 	for _, p := range s.Cluster.Data {
 		log, err := os.ReadFile(p.LogFile())

@@ -44,7 +44,7 @@ func wantsWholeSuite() bool {
 	if isExternal() {
 		return true
 	}
-	return isFlagSet("all") || isFlagSet("tls") || IsLong()
+	return isFlagSet("all") || isFlagSet("tls") || IsLong() || IsServer()
 }
 
 // Size returns how often a test repeats something, or how many bytes it sends: small in a run

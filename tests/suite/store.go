@@ -44,8 +44,15 @@ type build struct {
 // buildChapter builds the chapter in the working directory, unless -api names a running server.
 func buildChapter(t *testing.T, number int) *build {
 	want := serversRequest(t)
-	onReal := expectedWay(t, want) != stack.Embedded
+	b := newBuild(number, expectedWay(t, want) != stack.Embedded)
+	b.acquireShared = sync.OnceValues(func() (stack.Servers, error) { return b.acquire(t, want) })
+	if !isExternal() {
+		b.buildPrograms(t)
+	}
+	return b
+}
 
+func newBuild(number int, onReal bool) *build {
 	maxStarting := 8
 	if onReal {
 		// Elasticsearch creates one index at a time, and the last of many stores would miss its
@@ -53,22 +60,19 @@ func buildChapter(t *testing.T, number int) *build {
 		maxStarting = 2
 	}
 
-	b := &build{
+	return &build{
 		chapter:  number,
 		onReal:   onReal,
 		report:   newReport(number),
 		starting: make(chan struct{}, maxStarting),
 	}
-	b.acquireShared = sync.OnceValues(func() (stack.Servers, error) { return b.acquire(t, want) })
-	if isExternal() {
-		return b
-	}
+}
 
+func (b *build) buildPrograms(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	b.programs = t.TempDir()
 	require.NoError(t, cluster.Build(ctx, workingDir(t), b.programs))
-	return b
 }
 
 // Chapter returns the number of the chapter under test.
@@ -92,6 +96,7 @@ type Store struct {
 
 	simulation *cluster.Simulation // nil for processes
 	isGiven    bool                // the suite has started it, not a test
+	isPaused   bool                // by Quiet, with -server
 }
 
 // Attach returns the store of a cluster that the caller has started, and will stop.
@@ -121,7 +126,10 @@ func (b *build) open(t *testing.T) *Store {
 func (b *build) withoutStore(t testing.TB, acquire func(t testing.TB) stack.Servers) *Store {
 	s := &Store{build: b}
 	s.HTTP = s.newHTTP(t)
-	if !cluster.Single(workingDir(t)) {
+	switch {
+	case IsServer():
+		s.Servers = serversToCome{skip: func() { s.Skip(t, NeedsProxy) }}
+	case !cluster.Single(workingDir(t)):
 		s.Servers = acquire(t)
 	}
 	return s
@@ -143,11 +151,14 @@ func (s *Store) Another(t *testing.T, change func(cfg *cluster.Config)) *Store {
 }
 
 // Quiet runs another store, in which nothing happens in the background: it has no objects of
-// earlier tests to repair, and its maintenance program is stopped.
+// earlier tests to repair, and its maintenance program is stopped. In a server, that is only paused.
 func (s *Store) Quiet(t *testing.T) *Store {
 	t.Helper()
 	quiet := s.Another(t, func(*cluster.Config) {})
-	if quiet.Cluster.Maintenance != nil {
+	switch {
+	case IsServer():
+		quiet.setPaused(t, true)
+	case quiet.Cluster.Maintenance != nil:
 		require.NoError(t, quiet.Cluster.Maintenance.Stop())
 	}
 	return quiet
@@ -172,13 +183,19 @@ func (s *Store) start(t testing.TB, change func(cfg *cluster.Config)) *Store {
 		cfg.TLS = issue(t, ca, "service", asIs)
 	}
 	change(&cfg)
+	if IsServer() {
+		s.useServer(t, &cfg)
+	}
 
 	started := &Store{build: s.build, Network: s.Network, Gates: s.Gates, Servers: s.Servers, simulation: s.simulation}
 	if cfg.TLS != nil {
 		started.TLS = configOf(t, cfg.TLS)
 	}
-	started.HTTP = started.newHTTP(t)
 	started.run(t, cfg)
+	if IsServer() {
+		started.attachToServer()
+	}
+	started.HTTP = started.newHTTP(t)
 	return started
 }
 

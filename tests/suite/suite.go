@@ -24,6 +24,10 @@
 //
 //	go test ./v12 -all -processes -timeout 1h
 //
+// This runs its tests of S3, accounts, locks, rewind and recovery on "gostore server" (server.go):
+//
+//	go test ./v12 -server -timeout 1h
+//
 // To add a test, write a function with the parameters (*testing.T, *Store) and list it in tests.go.
 package suite
 
@@ -36,6 +40,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"gostore/tools/cluster"
 	"gostore/tools/stack"
@@ -53,14 +59,15 @@ const (
 // list of results.
 var summary string //nolint:gochecknoglobals // package testing passes nothing from a test to TestMain
 
-// Main is the TestMain of a chapter. It adds the flags -all, -api, -long, -processes, -seed and -tls.
-// After the tests it prints the chapter's promises with their results.
+// Main is the TestMain of a chapter. It adds the flags -all, -api, -long, -processes, -seed, -server
+// and -tls. After the tests it prints the chapter's promises with their results.
 func Main(m *testing.M) {
 	flag.Bool("all", false, "run the whole suite, not only the core tests and the chapter's own; add -timeout 1h")
 	flag.String("api", "", "test the running server at `HOST:PORT[,HOST:PORT]` instead of a cluster started by the tests")
 	flag.Bool("long", false, "run the long form of tests that have one")
 	flag.Bool("processes", false, "run every test with processes, and none in simulated time")
 	flag.Uint64("seed", 0, "let this `NUMBER` choose the requests and faults of the tests Hours and RewindModel")
+	flag.Bool("server", false, "run each store as the one process \"gostore server\"; only chapter 12 has it")
 	flag.Bool("tls", false, "run the services with certificates, and the tests over TLS")
 
 	exitCode := m.Run()
@@ -87,6 +94,8 @@ func Run(t *testing.T, number int, more ...[]Test) { RunWith(t, number, nil, mor
 
 // RunWith is like Run, for a chapter whose programs can be called. Its Simulated tests run first.
 func RunWith(t *testing.T, number int, mains cluster.Mains, more ...[]Test) {
+	require.False(t, IsServer(), "chapter %d has no tests for -server", number)
+
 	b := buildChapter(t, number)
 	b.mains = mains
 
