@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"flag"
 	"io"
 	"net/http"
 	"os"
@@ -30,6 +31,22 @@ const (
 	overhead     = 400_000 // bytes: headers, and what a gate held back for a killed server
 )
 
+func TestMain(m *testing.M) {
+	flag.Bool("server", false, `run each store as the one process "gostore server"`)
+	flag.Duration("soak", 0, "how long the clients of TestSoak write and delete")
+	m.Run()
+}
+
+func isServer() bool { return flag.Lookup("server").Value.String() == "true" }
+
+// needPrograms skips a test that kills single services, or reads the servers, with -server.
+func needPrograms(t *testing.T) {
+	t.Helper()
+	if isServer() {
+		t.Skip(`left out: "gostore server" is one process`)
+	}
+}
+
 // store is a running store. Clients reach it through a gate, which is also a load balancer.
 type store struct {
 	*cluster.Cluster
@@ -46,13 +63,7 @@ func start(t *testing.T, chapter string) *store {
 func startWith(t *testing.T, chapter string, change func(*cluster.Config, *cluster.Ports)) *store {
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
-	servers, err := stack.Acquire(ctx, stack.Request{Ways: stack.ForTests(), Log: func(line string) { t.Log(line) }})
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
-		defer cancel()
-		require.NoError(t, servers.Close(ctx))
-	})
+	servers := acquireServers(ctx, t)
 	ports, err := cluster.ReservePorts()
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, ports.Release()) })
@@ -60,6 +71,7 @@ func startWith(t *testing.T, chapter string, change func(*cluster.Config, *clust
 	require.NoError(t, err)
 	cfg := cluster.Config{
 		Chapter: chapter, Dir: t.TempDir(), DataServices: addresses[:6], APIServices: addresses[6:8], Servers: servers,
+		Server: isServer(),
 	}
 	if cluster.HasS3(chapter) {
 		cfg.S3 = addresses[8:]
@@ -74,6 +86,22 @@ func startWith(t *testing.T, chapter string, change func(*cluster.Config, *clust
 		require.NoError(t, c.Stop())
 	})
 	return &store{Cluster: c, servers: servers}
+}
+
+// acquireServers returns RabbitMQ and Elasticsearch until the end of the test, or nil with -server.
+func acquireServers(ctx context.Context, t *testing.T) stack.Servers {
+	if isServer() {
+		return nil
+	}
+
+	servers, err := stack.Acquire(ctx, stack.Request{Ways: stack.ForTests(), Log: func(line string) { t.Log(line) }})
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+		defer cancel()
+		require.NoError(t, servers.Close(ctx))
+	})
+	return servers
 }
 
 // newest returns the directory of the newest chapter.

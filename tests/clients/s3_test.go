@@ -283,6 +283,7 @@ func resticAtQuota(t *testing.T, u *s3User) {
 
 // faults kills two data services and restarts an API service during a backup and a copy. Both must succeed.
 func faults(t *testing.T, u *s3User) {
+	needPrograms(t)
 	files, repository, remote := u.newFiles(t, 3), newBucket(), "store:"+newBucket()
 	u.run(t, "restic", u.restic(repository, "init")...)
 	_, before := u.gate.Traffic()

@@ -33,11 +33,6 @@ const (
 	journalBytesOfObjects = 1 << 20
 )
 
-func TestMain(m *testing.M) {
-	flag.Duration("soak", 0, "how long the clients of TestSoak write and delete")
-	m.Run()
-}
-
 // TestSoak finds what a store accumulates over time: memory, goroutines, open files, and files on
 // the disks. The amount of live data stays the same, so none of these may keep growing.
 func TestSoak(t *testing.T) {
@@ -46,6 +41,7 @@ func TestSoak(t *testing.T) {
 	if duration == 0 {
 		t.Skip("it takes an hour: .ci/full soak")
 	}
+	needPrograms(t)
 
 	programs := ci.S3Clients(t)
 	running := startWithShortAges(t)

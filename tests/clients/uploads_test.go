@@ -135,6 +135,7 @@ func connectionCut(t *testing.T, u *upload) {
 // apiServiceKilled kills an API service. The client must continue by itself with the other one. Bytes after the
 // last checkpoint of the first one are sent twice.
 func apiServiceKilled(t *testing.T, u *upload) {
+	needPrograms(t)
 	client, said := u.begin(t)
 	u.API[0].Kill()
 	defer func() { require.NoError(t, u.Resume(t.Context())) }()
