@@ -49,11 +49,11 @@ func writesGoHome(t *testing.T, s *suite.Store) {
 			require.NoError(t, err)
 		}
 	}
-	written := s.ObjectFiles(t)
+	written := s.ObjectFiles(t, s.Cluster.Data...)
 
 	require.NoError(t, s.Cluster.Maintenance.Start())
 	await(t, s, yes(`"atHome":true`), "status", "--json")
-	require.ElementsMatch(t, written, s.ObjectFiles(t))
+	require.ElementsMatch(t, written, s.ObjectFiles(t, s.Cluster.Data...))
 }
 
 // machinesRestartInTurn restarts all programs of three machines, one machine at a time, as the manual does for an

@@ -59,7 +59,8 @@ func measureSizes(ctx context.Context, o options, dir string, w io.Writer) error
 }
 
 func (r *sizeRun) run(ctx context.Context, sizes []int) error {
-	r.figures.add("objects", "start s", "peak MiB", "index MiB", "1,000 keys, ms", "1,000 folders, ms")
+	r.figures.add("objects", "start s", "peak MiB", "while filling", "index MiB",
+		"1,000 keys, ms", "1,000 folders, ms")
 
 	// The first scan would find the links corrupt. The next one is due in a month.
 	if err := r.awaitStatus(ctx, func(report maintenanceReport) bool { return report.Scans > 0 }); err != nil {
@@ -116,11 +117,14 @@ func (r *sizeRun) fill(ctx context.Context, size int) error {
 
 func nameInFolder(i int) string { return fmt.Sprintf("folders/%04d/%s", i%pageKeys, keyOf(i)) }
 
-// measure adds a row of figures. The peak of the memory covers the filling, the journal and a count.
+// measure adds a row of figures. The peak of the memory covers the start, a count, the collector and
+// the listings. That of the filling covers bulk requests, the journal and its checkpoints.
 func (r *sizeRun) measure(ctx context.Context) error {
 	if err := r.server.Stop(); err != nil {
 		return err
 	}
+	whileFilling := r.peak.Swap(0)
+
 	began := time.Now()
 	if err := r.server.start(ctx); err != nil {
 		return err
@@ -149,7 +153,7 @@ func (r *sizeRun) measure(ctx context.Context) error {
 	}
 
 	r.figures.add(strconv.Itoa(r.objects), number(start.Seconds()), number(float64(r.peak.Swap(0))/mib),
-		number(float64(index.Size())/mib), number(page), number(folders))
+		number(float64(whileFilling)/mib), number(float64(index.Size())/mib), number(page), number(folders))
 	return nil
 }
 

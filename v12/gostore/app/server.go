@@ -62,10 +62,9 @@ func serve(ctx context.Context, sys service.System, path string) error {
 
 // start starts all parts, and tells the user when clients can connect.
 func (s *store) start(ctx context.Context) error {
-	if err := s.startServers(s.dir.Index()); err != nil {
+	if err := s.startStorage(ctx, s.dir.Index()); err != nil {
 		return err
 	}
-	s.startDisks(ctx)
 
 	s.startParts(s.maintenance())
 	s.startParts(s.apiService())

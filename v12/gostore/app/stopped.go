@@ -25,10 +25,9 @@ func (s *store) operateStopped(ctx context.Context, command string, args []strin
 
 	code := 1 // unless the command runs
 	err := s.run(ctx, func(ctx context.Context) error {
-		if err := s.startServers(s.dir.Index()); err != nil {
+		if err := s.startStorage(ctx, s.dir.Index()); err != nil {
 			return err
 		}
-		s.startDisks(ctx)
 
 		if command == "account" {
 			s.startJournal(ctx)
@@ -76,10 +75,9 @@ func (s *store) rebuildIndex(ctx context.Context, args []string) (int, error) {
 	code := 1 // unless the command runs
 	isRebuilt := false
 	err := s.run(ctx, func(ctx context.Context) (err error) {
-		if err := s.startServers(s.dir.NewIndex()); err != nil {
+		if err := s.startStorage(ctx, s.dir.NewIndex()); err != nil {
 			return err
 		}
-		s.startDisks(ctx)
 
 		code = s.runCommand(ctx, args)
 		if code == 0 { // a dry run succeeds too, but creates no index

@@ -126,13 +126,31 @@ func (s *store) run(ctx context.Context, work func(context.Context) error) error
 	return errors.Join(stopErrs...)
 }
 
-// startServers starts the broker, and Elasticsearch on a directory. The error may wrap errIndexLost.
-func (s *store) startServers(indexDir string) error {
+// startStorage starts the broker, the data services, and Elasticsearch on a directory. It waits for the
+// data services, so that the first PUT gets all six. The error may wrap errIndexLost.
+func (s *store) startStorage(ctx context.Context, indexDir string) error {
 	// Elasticsearch would create an empty index.
 	if indexDir == s.dir.Index() && !s.dir.IsNew() && !elastic.Exists(indexDir) {
 		return s.indexIs("missing")
 	}
 
+	forBroker, err := s.network.ListenTCP(innerAddress(brokerPort))
+	if err != nil {
+		return err
+	}
+	s.stops = append(s.stops, broker.Serve(forBroker).Close)
+
+	// Both take seconds, so the data services start while Elasticsearch verifies its file.
+	s.startDisks()
+	if err := s.startIndex(indexDir); err != nil {
+		return err
+	}
+
+	s.awaitBriefly(ctx, s.dataServices()...)
+	return nil
+}
+
+func (s *store) startIndex(indexDir string) error {
 	forIndex, err := s.network.ListenTCP(innerAddress(indexPort))
 	if err != nil {
 		return err
@@ -146,16 +164,7 @@ func (s *store) startServers(indexDir string) error {
 	}
 	s.stops = append(s.stops, index.Close)
 	s.startTask(func(ctx context.Context) error { return s.awaitFailure(ctx, index) })
-	if err := index.KeepSpare(indexSpare); err != nil {
-		return err
-	}
-
-	forBroker, err := s.network.ListenTCP(innerAddress(brokerPort))
-	if err != nil {
-		return err
-	}
-	s.stops = append(s.stops, broker.Serve(forBroker).Close)
-	return nil
+	return index.KeepSpare(indexSpare)
 }
 
 // awaitFailure returns why the index cannot go on, or nil when ctx is done. A damaged document would
@@ -191,16 +200,13 @@ func (s *store) indexIs(state string) error {
 	return fmt.Errorf("the index in %s is %s: %w with: %s recover", s.dir.Index(), state, errIndexLost, s.command())
 }
 
-// startDisks starts the data services, and waits for them, so that the first PUT gets all six.
-func (s *store) startDisks(ctx context.Context) {
+func (s *store) startDisks() {
 	if paths, err := s.dir.RepairStoreIDs(); len(paths) > 0 {
 		log := slog.New(s.log.handler("disks", slog.LevelWarn))
 		log.Warn("rewriting damaged files", "paths", paths, "error", err)
 	}
 
-	disks := s.dataServices()
-	s.startParts(disks...)
-	s.awaitBriefly(ctx, disks...)
+	s.startParts(s.dataServices()...)
 }
 
 // startParts starts parts that stop together.
