@@ -129,7 +129,8 @@ func parse(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.Usage = func() {
 		const usage = "usage: bench [flags] TARGET…, " +
-			"each a chapter's directory, perhaps after s3: or server:, or minio, minio-6, minio-1, seaweedfs, or the URL of an S3 endpoint"
+			"each a chapter's directory, perhaps after s3: or server:, " +
+			"or minio, minio-6, minio-1, seaweedfs, or the URL of an S3 endpoint"
 		fmt.Fprintln(flags.Output(), usage) //nolint:errcheck // there is no place to report it
 		flags.PrintDefaults()
 	}
