@@ -29,8 +29,7 @@ func newCondition() *condition {
 }
 
 // Failure yields an error when the server finds its file damaged, or its disk has lost a write. In
-// the first case the error wraps ErrDamaged. The server goes on with the requests that it can still
-// handle.
+// the first case the error wraps ErrDamaged. The server still handles the requests that it can.
 func (s *Server) Failure() <-chan error { return s.store.condition.failures }
 
 func (c *condition) report(err error) {

@@ -28,7 +28,8 @@ func runAdmin(ctx context.Context, sys service.System, args []string) int {
 		return refuseArguments(sys)
 	}
 
-	path, args := args[0], args[1:]
+	path := args[0]
+	args = args[1:]
 	if !admin.NeedsStore(admin.CommandIn(args)) {
 		return runWithoutStore(ctx, sys, adviserFor(path), args, nil)
 	}
