@@ -273,5 +273,9 @@ func knownLoops() []string {
 		"control.Commands.Run", "control.Commands.UntilPause", "control.Commands.awaitPause",
 		"repair.Repairer.Run", "repair.Repairer.VerifySuspects",
 		"inventory.Disks.Run", "servers.Prober.Run", "space.Watcher.Run", "usage.Worker.Run",
+
+		// The embedded servers.
+		"broker.Broker.accept", "broker.connection.serve", "broker.connection.write",
+		"broker.connection.sendHeartbeats", "elastic.Serve",
 	}
 }
