@@ -77,6 +77,8 @@ func (s *Store) SegmentFiles(t *testing.T, on ...*cluster.Process) []string {
 
 func (s *Store) filesOfKind(t *testing.T, on []*cluster.Process, ofSegments bool) (all []string) {
 	t.Helper()
+	require.NotEmpty(t, on, "name the data services whose files you want")
+
 	for _, p := range on {
 		files, err := StoredFiles(p.Root)
 		require.NoError(t, err)

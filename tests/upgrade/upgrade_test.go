@@ -106,7 +106,8 @@ func refusesBesideOld(t *testing.T, s *store) {
 func takeStep(t *testing.T, s *store) {
 	missed := s.Cluster.Data[0]
 	s.stopAllBut(t)
-	shards := s.ObjectFiles(t)
+	shards := s.ObjectFiles(t, s.Cluster.Data...)
+	require.NotEmpty(t, shards)
 	before := s.state(t)
 
 	start(t, s.current, s.Cluster.All()[1:]...)
