@@ -18,6 +18,7 @@ prepare() {
 		TMPDIR=$(mktemp -d /dev/shm/gostore-XXXX)
 	fi
 	trap clean_up EXIT
+	chmod go+x "$on_disk" "$TMPDIR" # some tests run programs as other users
 
 	# Without the directory and the commit in what it builds, Go's build cache works for a new clone too.
 	GOFLAGS="$(go env GOFLAGS) -trimpath -buildvcs=false"
