@@ -2,13 +2,17 @@ package elastic
 
 import (
 	"bytes"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
 )
@@ -44,7 +48,7 @@ func TestChangedTextIsRefused(t *testing.T) {
 	good, _ := smallFile(t)
 	for text, changed := range map[string]string{
 		"text-39":     "text-3:",
-		"id-39\x80":   "id-3:\x80",
+		"id-39":       "id-3:",
 		"name-39\x00": "name-3:\x00",
 		"blob-39\x00": "blob-3:\x00",
 		`"Manual"`:    `"Manuel"`,
@@ -92,23 +96,68 @@ func TestLostPageIsRefusedOrUnused(t *testing.T) {
 	require.Greater(t, refused, 5)
 }
 
-// TestLaterDamageIsAnError changes a document under a running server.
+// TestLaterDamageIsAnError changes each table under a running server. A changed key must not hide a document.
 func TestLaterDamageIsAnError(t *testing.T) {
 	good, _ := smallFile(t)
-	dir := dirWith(t, fileName, good)
-	s := start(t, dir)
+	const searchBlob = `POST /i/_search {"query":{"range":{"blobs":{"gte":"blob-25","lt":"blob-26"}}}}`
+	const searchName = `POST /i/_search {"query":{"term":{"name":"name-25"}}}`
 
+	for _, damage := range []struct{ text, changed, request string }{
+		{"text-25", "text-2:", "GET /i/_doc/id-25"},
+		{"text-25", "text-2:", searchAll},
+		{"id-25", "id-0:", "GET /i/_doc/id-25"},
+		{"id-25", "id-9:", "GET /i/_doc/id-25"},
+		{"id-25", "id-9:", "PUT /i/_doc/id-25?op_type=create {}"},
+		{"name-25\x00", "name-0:\x00", searchName},
+		{"name-25\x00", "name-9:\x00", searchName},
+		{"blob-25\x00", "blob-0:\x00", searchBlob},
+		{"blob-25\x00", "blob-9:\x00", searchBlob},
+	} {
+		dir := dirWith(t, fileName, good)
+		s := start(t, dir)
+		overwrite(t, dir, bytes.ReplaceAll(good, []byte(damage.text), []byte(damage.changed)))
+
+		assert.Equal(t, http.StatusInternalServerError, s.send(damage.request).Code, "%q", damage)
+		require.ErrorIs(t, failureOf(t, s), ErrDamaged)
+	}
+}
+
+// TestChangedKeyHidesNothing changes each copy of some keys alone. The tree has copies in its branches.
+func TestChangedKeyHidesNothing(t *testing.T) {
+	const documents = 40
+	idOf := func(n int) string { return fmt.Sprintf("id-%02d-%s", n, strings.Repeat("x", 400)) }
+
+	dir := t.TempDir()
+	s := start(t, dir)
+	s.must(createIndex)
+	for n := range documents {
+		s.must("PUT /i/_doc/%s {}", idOf(n))
+	}
+	good := readFile(t, dir, fileName)
+
+	for _, match := range regexp.MustCompile(`id-2\d-x`).FindAllIndex(good, -1) {
+		for _, digit := range []byte("09") {
+			bad := slices.Clone(good)
+			bad[match[0]+len("id-")] = digit
+
+			dir := dirWith(t, fileName, good)
+			s := start(t, dir)
+			overwrite(t, dir, bad)
+			for n := range documents {
+				require.NotEqual(t, http.StatusNotFound, s.send("GET /i/_doc/"+idOf(n)).Code, "offset %d", match[0])
+			}
+		}
+	}
+}
+
+// overwrite changes the file of a running server.
+func overwrite(t *testing.T, dir string, content []byte) {
 	file, err := os.OpenFile(filepath.Join(dir, fileName), os.O_WRONLY, 0)
 	require.NoError(t, err)
 	defer file.Close() // the server reads the page cache
 
-	_, err = file.WriteAt(bytes.ReplaceAll(good, []byte("text-39"), []byte("text-3:")), 0)
+	_, err = file.WriteAt(content, 0)
 	require.NoError(t, err)
-
-	require.Equal(t, http.StatusInternalServerError, s.send("GET /i/_doc/id-39").Code)
-	require.Equal(t, http.StatusInternalServerError, s.send(searchAll).Code)
-	s.must("GET /i/_doc/id-38")
-	require.ErrorIs(t, failureOf(t, s), ErrDamaged)
 }
 
 func failureOf(t *testing.T, s testServer) error {

@@ -10,9 +10,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// A file can also be damaged while the server runs. A wrong checksum concerns one document. But after
-// a panic, bbolt may hold its locks forever, and after the loss of a header it shows an older state.
-// Then the store is broken, and refuses all requests.
+// A file can also be damaged while the server runs. Then the store is broken, and refuses all
+// requests: after a panic, bbolt may hold its locks forever, and after the loss of a header it shows
+// an older state.
 
 // condition is what a running store knows about its file. It is safe for concurrent use.
 type condition struct {

@@ -10,19 +10,34 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// table is a bucket of bbolt with a checksum, which bbolt's pages lack. The checksum is the sum of
-// those of its pairs, so that a change need not read the others. It is kept as the bucket's sequence.
+// table is a bucket of bbolt with checksums, which bbolt's pages lack. Each stored value begins with
+// the checksum of its pair. The bucket's sequence is the sum of those, and shows that none is missing.
 //
-// The slices that a table returns are valid until the end of the transaction.
+// A table that meets damage panics, as bbolt does: see condition.guard. The slices that it returns
+// are valid until the end of the transaction.
 type table struct{ bucket *bbolt.Bucket }
 
 // get returns nil if the key is missing.
-func (t table) get(key []byte) []byte { return t.bucket.Get(key) }
+func (t table) get(key []byte) []byte {
+	found, stored := seek(t.bucket.Cursor(), key)
+	if found == nil {
+		return nil
+	}
 
-// put stores a pair. value must not be nil.
+	value := verified(found, stored)
+	if !bytes.Equal(found, key) {
+		return nil
+	}
+	return value
+}
+
+// put stores a pair.
 func (t table) put(key, value []byte) error {
-	sum := t.sumWithout(key) + sumOfPair(key, value)
-	if err := t.bucket.Put(key, value); err != nil {
+	own := checksum(key, value)
+	sum := t.sumWithout(key) + uint64(own)
+
+	stored := binary.BigEndian.AppendUint32(nil, own)
+	if err := t.bucket.Put(key, append(stored, value...)); err != nil {
 		return err
 	}
 	return t.bucket.SetSequence(sum)
@@ -42,32 +57,72 @@ func (t table) sumWithout(key []byte) uint64 {
 	if old == nil {
 		return t.bucket.Sequence()
 	}
-	return t.bucket.Sequence() - sumOfPair(key, old)
+	return t.bucket.Sequence() - uint64(checksum(key, old))
 }
 
 // from yields the pairs from a key onwards, in order. The table must not change meanwhile.
 func (t table) from(start []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		cursor := t.bucket.Cursor()
-		for key, value := cursor.Seek(start); key != nil; key, value = cursor.Next() {
-			if !yield(key, value) {
+		for key, stored := seek(cursor, start); key != nil; key, stored = cursor.Next() {
+			if !yield(key, verified(key, stored)) {
 				return
 			}
 		}
 	}
 }
 
-// isIntact reads the whole table, and compares it with its checksum.
+// lastKey returns nil if the table is empty.
+func (t table) lastKey() []byte {
+	key, stored := t.bucket.Cursor().Last()
+	if key != nil {
+		verified(key, stored)
+	}
+	return key
+}
+
+// seek moves a cursor to the first pair from start onwards, which the caller must verify.
+//
+// A damaged key misleads the search, and could hide a pair. So start counts as missing only if it
+// lies between two intact neighbors.
+func seek(cursor *bbolt.Cursor, start []byte) (key, stored []byte) {
+	key, stored = cursor.Seek(start)
+	if bytes.Equal(key, start) {
+		return key, stored
+	}
+	if key != nil && bytes.Compare(key, start) < 0 {
+		panic("wrong order of keys")
+	}
+
+	if before, stored := cursor.Prev(); before != nil {
+		verified(before, stored)
+		if bytes.Compare(before, start) >= 0 {
+			panic("wrong order of keys")
+		}
+	}
+	return cursor.Seek(start)
+}
+
+// isIntact reads the whole table, and compares it with its sum.
 func (t table) isIntact() bool {
 	var sum uint64
 	for key, value := range t.from(nil) {
-		sum += sumOfPair(key, value)
+		sum += uint64(checksum(key, value))
 	}
 	return sum == t.bucket.Sequence()
 }
 
-func sumOfPair(key, value []byte) uint64 {
-	return uint64(crc32.ChecksumIEEE(key))<<32 | uint64(crc32.ChecksumIEEE(value))
+// verified returns a stored value without its checksum.
+func verified(key, stored []byte) []byte {
+	if len(stored) < crc32.Size || checksum(key, stored[crc32.Size:]) != binary.BigEndian.Uint32(stored) {
+		panic("wrong checksum")
+	}
+	return stored[crc32.Size:]
+}
+
+func checksum(key, value []byte) uint32 {
+	castagnoli := crc32.MakeTable(crc32.Castagnoli) // cached
+	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
 
 // A key consists of numbers and texts. They are encoded so that the bytes sort like the values.

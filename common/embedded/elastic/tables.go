@@ -68,7 +68,7 @@ func createTables(tx *bbolt.Tx, index, source string) error {
 
 // count returns the number of writes so far. The last write is never removed.
 func (t tables) count() int64 {
-	last, _ := t.writes.bucket.Cursor().Last()
+	last := t.writes.lastKey()
 	if last == nil {
 		return 0
 	}
@@ -124,11 +124,11 @@ func (t tables) add(w write, entries [][]byte) error {
 		return t.stale.put(number, encodeNumber(w.seq+deletionMemory))
 	}
 	for _, entry := range entries {
-		if err := t.entries.put(entry, []byte{}); err != nil {
+		if err := t.entries.put(entry, nil); err != nil {
 			return err
 		}
 	}
-	return t.names.put(w.place().encode(), []byte{})
+	return t.names.put(w.place().encode(), nil)
 }
 
 // maxRemovals limits the work that one call of removeStale adds to a commit.

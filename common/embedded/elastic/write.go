@@ -3,16 +3,14 @@ package elastic
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"encoding/json"
-	"hash/crc32"
 	"maps"
 	"slices"
 	"strings"
 )
 
-// write is one state of a document, or its deletion. It is stored as a checksum, a line of JSON with
-// the exported fields, and the source. So a search need not parse the source.
+// write is one state of a document, or its deletion. It is stored as a line of JSON with the exported
+// fields, and the source. So a search need not parse the source.
 type write struct {
 	seq    int64
 	source []byte // compact JSON; empty for a deletion. It is valid until the end of the transaction
@@ -68,22 +66,15 @@ func (w write) encode() ([]byte, error) {
 		return nil, err
 	}
 
-	stored := slices.Concat(make([]byte, crc32.Size), line, []byte("\n"), w.source)
-	binary.BigEndian.PutUint32(stored, crc32.ChecksumIEEE(stored[crc32.Size:]))
-	return stored, nil
+	return slices.Concat(line, []byte("\n"), w.source), nil
 }
 
-// decodeWrite checks the checksum, because a file can also be damaged while the server runs.
 func decodeWrite(seq int64, stored []byte) (write, error) {
-	if len(stored) < crc32.Size {
+	if stored == nil {
 		return write{}, damaged("missing")
 	}
-	content := stored[crc32.Size:]
-	if crc32.ChecksumIEEE(content) != binary.BigEndian.Uint32(stored) {
-		return write{}, damaged("wrong checksum")
-	}
 
-	line, source, _ := bytes.Cut(content, []byte("\n"))
+	line, source, _ := bytes.Cut(stored, []byte("\n"))
 	w := write{seq: seq, source: source}
 	err := json.Unmarshal(line, &w)
 	return w, err
