@@ -106,8 +106,10 @@ func seek(cursor *bbolt.Cursor, start []byte) (key, stored []byte) {
 // isIntact reads the whole table, and compares it with its sum.
 func (t table) isIntact() bool {
 	var sum uint64
-	for key, value := range t.from(nil) {
-		sum += uint64(checksum(key, value))
+	cursor := t.bucket.Cursor()
+	for key, stored := cursor.First(); key != nil; key, stored = cursor.Next() {
+		verified(key, stored)
+		sum += uint64(binary.BigEndian.Uint32(stored))
 	}
 	return sum == t.bucket.Sequence()
 }
