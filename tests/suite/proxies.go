@@ -127,7 +127,16 @@ func (s *Store) putAndList(t *testing.T, name string, body []byte) (got Answer, 
 
 	after, err := s.tempFiles()
 	require.NoError(t, err)
-	return got, slices.DeleteFunc(after, func(file string) bool { return slices.Contains(before, file) })
+	left = slices.DeleteFunc(after, func(file string) bool { return slices.Contains(before, file) })
+
+	// A repair of an earlier object has files there too. Those go by themselves.
+	_ = poll(recoveryTimeout, func() error { // the caller reports what is left
+		now, err := s.tempFiles()
+		require.NoError(t, err)
+		left = slices.DeleteFunc(left, func(file string) bool { return !slices.Contains(now, file) })
+		return checkDropped("the PUT", left)
+	})
+	return got, left
 }
 
 // checkDropped returns nil if the PUT that what describes has left no temporary file.
