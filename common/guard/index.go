@@ -15,7 +15,8 @@ import (
 const rivalLifetime = 5 * time.Second
 
 var errIndexIsNew = httpd.Unavailable("the metadata is missing (the data services belong to another index of this " +
-	`name): check ES_SERVER and RABBITMQ_PREFIX, or restore a snapshot, see "A lost index" in docs/deploy.md`)
+	`name): check ES_SERVER and RABBITMQ_PREFIX, or restore a snapshot, ` +
+	`see "A lost index" in docs/reference/03-metadata.md`)
 
 // Metadata is what an Index needs of the client of Elasticsearch.
 type Metadata interface {

@@ -24,7 +24,7 @@ const mappings = `"mappings": {"_meta": {"store": "first"}, "dynamic": false, "p
 }}`
 
 // lostAdvice is a part of the error for a lost index.
-const lostAdvice = `see "A lost index" in docs/deploy.md`
+const lostAdvice = `see "A lost index" in docs/reference/03-metadata.md`
 
 // storeOf returns the identity of the client's store.
 func storeOf(t *testing.T, client *es.Client) string {

@@ -50,7 +50,7 @@ func convertError(action string, err error) error {
 	refusal, isRefusal := errors.AsType[*elastic.Error](err)
 	switch {
 	case isRefusal && isIndexMissing(refusal):
-		const advice = `restore it from a snapshot, see "A lost index" in docs/deploy.md`
+		const advice = `restore it from a snapshot, see "A lost index" in docs/reference/03-metadata.md`
 		return httpd.Unavailable("the metadata is missing (%s): %s", refusal.Details.Reason, advice)
 	case elastic.IsNotFound(err) && refusal.Details == nil: // with details, a shard may be missing
 		return ErrNotFound
