@@ -96,16 +96,14 @@ func (s *Site) readContents(language string) (*contents, error) {
 		}
 	}
 
-	// The guide lists the other pages: those of the course in its first section, then the manual.
+	// The guide lists the other pages of the course.
 	guide, err := s.source(twin("docs/README.md", language))
 	if err != nil {
 		return nil, err
 	}
-	_, sections, _ := strings.Cut(guide.text, "\n## ")
-	course, manual, _ := strings.Cut(sections, "\n## ")
 
 	c.Help = []link{{guide.title(), nameOf(guide.file)}}
-	for _, listed := range pagesIn(course) {
+	for _, listed := range pagesIn(guide.text) {
 		if listed.To == designPage {
 			c.Design = &listed
 			c.course = append(c.course, listed)
@@ -114,7 +112,12 @@ func (s *Site) readContents(language string) (*contents, error) {
 		}
 	}
 
-	c.Manual = pagesIn(manual)
+	manual, err := s.source(twin("docs/manual.md", language))
+	if err != nil {
+		return nil, err
+	}
+	c.Manual = append([]link{{manual.title(), nameOf(manual.file)}}, pagesIn(manual.text)...)
+
 	c.lookup = slices.Concat(c.lookup, c.Help, c.Manual)
 	return c, nil
 }

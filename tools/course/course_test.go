@@ -114,7 +114,7 @@ func twoChapters(t *testing.T, more map[string]string) string {
 		"docs/zh/lessons/01-objects.md": "# 第 1 课：文件\n\n[English](../../lessons/01-objects.md) · 5 分钟\n",
 		"docs/zh/lessons/02-scaling.md": "# 第 2 课：分片\n\n[English](../../lessons/02-scaling.md) · 20 分钟\n\n## 存进去\n\n先写，\n再读。\n",
 	}
-	for _, name := range []string{"README", "reference/01-objects", "reference/02-scaling"} {
+	for _, name := range []string{"README", "manual", "reference/01-objects", "reference/02-scaling"} {
 		files["docs/"+name+".md"], files["docs/zh/"+name+".md"] = "# "+name+"\n", "# "+name+"\n"
 	}
 	maps.Copy(files, more)

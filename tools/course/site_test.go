@@ -39,7 +39,7 @@ func TestEveryPageIsFound(t *testing.T) {
 
 			name := nameOf(file)
 			isFound := strings.Contains(index, `"to":"`+name+"#")
-			assert.True(t, isFound, "the search lacks %s: list it in docs/README.md or in package docpath", file)
+			assert.True(t, isFound, "the search lacks %s: list it in docs/README.md, docs/manual.md or docpath", file)
 			assert.Equal(t, file, twin(FileOf(name), language), "the file behind %s", name)
 		}
 	}
