@@ -10,7 +10,7 @@ import (
 
 // release is the number of chapter 12. It ends with "-dev" between releases.
 // deploy/package/version.sh reads this line.
-const release = "2.0.0-dev"
+const release = "2.0.0"
 
 // product is the module of chapter 12. The other chapters have no releases.
 const product = "gostore/chapter12"

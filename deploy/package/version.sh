@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Prints the version of the archives and packages. It begins with the release in common/service/version.go:
 #
-#	2.0.0                                   with the tag v2.0.0, with VERSION=v2.0.0, or without Git
-#	2.0.0-dev+20270109120000.g6d3aee90c1f2  of any other commit; package managers sort these by the commit's time
+#	2.0.0                               with the tag v2.0.0, with VERSION=v2.0.0, or without Git
+#	2.0.0+20270109120000.g6d3aee90c1f2  of any other commit; package managers sort these by the commit's time
 #
 # Uncommitted changes add ".dirty". It fails if VERSION or a tag of this commit names another release.
 set -euo pipefail
