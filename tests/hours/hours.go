@@ -1,5 +1,7 @@
 // Package hours runs a store with default settings for hours of simulated time. A seed chooses what
-// the clients do, and the faults. tests/README.md describes the test.
+// the clients do, and the faults. After each round the store must become healthy by itself.
+//
+// The seed does not schedule goroutines, so a seed that has failed may pass next time.
 //
 //	go test ./v12 -run TestChapter/Hours -v
 //	go test ./v12 -run TestChapter/Hours -v -long -seed 7 -timeout 1h

@@ -1,5 +1,5 @@
 // Package rest tests a store without clients. It must send few requests, and yet respond to a fault as
-// soon as a busy store does. tests/README.md describes the tests.
+// soon as a busy store does. budgets.go lists what its programs may do, and how often.
 //
 //	go test ./v12 -run 'TestChapter/Rest(For|With|Then)' -v
 //
