@@ -1,4 +1,16 @@
 // Package app wires the packages of the data service together.
+//
+// The data service's HTTP API is internal. These packages describe it:
+//
+//	/objects/       objects: reads shards, and stores those that fit into one request
+//	/temp/          temp: stores shards in two phases
+//	/locate/        locate: says which shards of a blob are here
+//	/maintenance/   maintenance, which also has /counter/, /pointer/, /join/, /used/ and /footprint/
+//	/healthz        200 if the broker and the disk work, and no copy of the disk is running
+//
+// Our programs name their store in the header Gostore-Store, and their format number in
+// Gostore-Format. A request with another store or number gets 409. So does a DELETE that names no
+// store, except below /temp/.
 package app
 
 import (

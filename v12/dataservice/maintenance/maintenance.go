@@ -3,8 +3,6 @@
 // API services also lease shards here, which protects them from removal for a while.
 //
 //	GET    /maintenance/?after=TEXT                      lists all shards after TEXT, sorted, one name per line
-//	GET    /maintenance/?after=TEXT&progress             the same, with empty lines while the disk is being read
-//	GET    /maintenance/?after=TEXT&unreadable           the same, with a line for each unreadable partition
 //	GET    /maintenance/NAME?rate=R                      verifies a shard, reading R bytes per second
 //	GET    /maintenance/NAME?removable                   returns an error if a DELETE would be refused now
 //	PUT    /maintenance/NAME                             stores a shard that moves here
@@ -14,6 +12,12 @@
 // The header Bytes is the number of bytes read or removed. The header Encoding identifies how a
 // shard's blob was compressed, and is missing if the shard is corrupt. The header Leased says for
 // how long the listed shards are leased.
+//
+// A list has an empty line every second while the disk returns names. A line like "unreadable ab"
+// stands for a partition that cannot be read. A PUT leaves an existing file alone, and may use half
+// of the disk's reserved space. It gets 507 if the disk is full or retiring.
+//
+// [WithStatus], [Counter], [Pointer], [Join], [Used] and [Footprint] serve the other requests.
 package maintenance
 
 import (

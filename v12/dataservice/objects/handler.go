@@ -5,7 +5,9 @@
 //	GET /objects/NAME?from=-N&to=END      returns the last N bytes
 //	PUT /objects/NAME                     stores the body, a whole shard, and leases it
 //
-// A leased shard is safe from removal for a while.
+// A GET does not verify the bytes. A leased shard is safe from removal for a while, and the
+// response to a PUT says for how long. A PUT gets 400 if the body is not that shard or is too
+// large, 409 if an intact shard has another encoding, and 507 if the disk is full.
 package objects
 
 import (

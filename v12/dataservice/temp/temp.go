@@ -8,7 +8,11 @@
 //
 // The API service sees the whole object, so it checks the hash, and commits only if the hash is
 // right. The data service drops an upload that is not used for half an hour, and all uploads when
-// it restarts.
+// it restarts. An ID that is unknown, or in use by another request, gets 404.
+//
+// Size is an upper bound, because the sender does not know how well the object will compress. With
+// the header "Reserve: use", an upload may use the disk's reserved space, and with "Reserve: half"
+// half of it. The journal sends the first for its changes. Repairs and checkpoints send the second.
 package temp
 
 import (
