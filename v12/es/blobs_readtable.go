@@ -66,7 +66,8 @@ type documentGroup struct {
 // two scrolls is found by the later one.
 //
 // A blob also passes from a long list to a short one, if its bytes are stored again and the old
-// object is removed. So the long lists are read both before and after the short ones.
+// object is removed. So the long lists are read both before and after the short ones. Only a blob
+// that passes there and back while one table is read can be missed.
 func documentGroups(scope Scope) []documentGroup {
 	has := elastic.NewExistsQuery
 	long := elastic.NewBoolQuery().Should(has("summary"), rangeQuery{Field: "size", AtLeast: largeObject})

@@ -10,6 +10,9 @@ import (
 // The journal copies each document whenever it is written, so what clients put into one needs a
 // bound. Counting the bytes of the request is not enough: in JSON, a < takes six. Only requests are
 // checked. What is stored already can still be read, copied and recovered.
+//
+// The store adds to what is checked here, such as the sizes of parts, or the tags of a copy's
+// source. A version with pieces has all that twice, and a list of up to 2.5 MB.
 
 // MaxDescription limits what a client says about an object or an upload: its name, headers, tags
 // and user metadata. The longest key and the 8 KiB of headers that S3 accepts always fit.

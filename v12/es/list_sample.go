@@ -22,6 +22,9 @@ import (
 //
 // The sample picks documents by _seq_no, the number of their last write. Picking them by hash would
 // miss delete markers, and buckets whose objects all have the same content.
+//
+// The size of the sample is limited. So after five million writes the ranges grow, by about one
+// name for every 2,500 writes.
 
 const (
 	minStride     = 1024 // the sample has at most one of this many writes

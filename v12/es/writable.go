@@ -12,6 +12,9 @@ import (
 // document, the shards stay as orphans. So a client flags an index after a failed request, or if
 // the index has a block. While it is flagged, an upload begins with a probe: a write that must
 // conflict. It passes the same checks as a real write, but changes nothing.
+//
+// Each API service learns by itself. So the uploads that reveal a fault still leave shards, and so
+// does a fault that lets the probe pass, but not the write.
 
 // CheckWritable returns an error if a version of the named object cannot be added now. It sends no
 // request unless the index is flagged.

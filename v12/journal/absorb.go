@@ -13,6 +13,9 @@ import (
 // the list short, a segment absorbs small predecessors: it repeats their changes, and takes their
 // position in the list. The predecessors stay on the disks until there is a further segment,
 // because a recovery needs them if the newest one is lost.
+//
+// Full segments stay in the list. By our estimate, a checkpoint of ten million small documents has
+// 800. They add 60 KB to each new segment, and three times that before the next checkpoint ends.
 
 const (
 	// growth is how many times larger than a segment its replacement must be. So a change is

@@ -17,6 +17,9 @@ import (
 // But a wrong guess looks like damage: a shard seems to be missing or corrupt. So the reader stops
 // guessing, locates the shards, reads their tables, and loads the same stripe again. Only what it
 // finds then counts as damage.
+//
+// With a remembered table, a GET asks for a parity shard only after another shard has failed or
+// timed out. So it does not notice that one is missing or corrupt: maintenance does.
 
 // Tables has the tables of the blobs that GETs have read recently.
 type Tables = cache.Cache[rs.Blob, *rs.Table]
