@@ -182,7 +182,7 @@ func (c *contents) addProductReferences(p *page, to *chapter) error {
 			return err
 		}
 
-		to.Pages = append(to.Pages, link{reference.subject(), nameOf(file)})
+		to.Pages = append(to.Pages, link{reference.title(), nameOf(file)})
 		c.lookup = append(c.lookup, link{reference.title(), nameOf(file)})
 	}
 	return nil
