@@ -7,34 +7,41 @@ package app
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
 	"gostore/common/service"
 )
 
-const help = `Usage:
+// help returns the text for --help.
+func help() string {
+	const format = `Usage:
   gostore server DIR           create a store in DIR or open it, and serve S3
   gostore admin DIR COMMAND    operate that store; "gostore admin --help" lists the commands
   gostore --version
 
 The server reads its settings from the environment. None is required:
-  S3_ADDRESS                   host:port for S3; localhost:9000 if not set
+  S3_ADDRESS                   host:port for S3; %s if not set
   TLS_CERT, TLS_KEY            PEM files, for HTTPS
   S3_ROOT_KEY, S3_ROOT_SECRET  an account with all rights; if not set, the first start creates one
+  ACCOUNTS_KEY                 the store's key; the file DIR/key if not set
   LISTEN_ADDRESS               host:port for the native API and tus; none if not set
   DEBUG_ADDRESS                loopback host:port for metrics; none if not set
   GOMEMLIMIT                   memory for the whole process; 1GiB, or half of the machine if less
-  DISK_RESERVE                 space that clients must leave free; 5% of the disk, from 64MiB to 2GiB
+  DISK_RESERVE                 space that clients must leave free; %d%% of the disk, from %dMiB to %dGiB
+  SPOOL_DIR                    directory for uploads that are arriving; DIR/spool if not set
 
-docs/server.md has the others.
+docs/settings.md has the others.
 `
+	return fmt.Sprintf(format, defaultS3Address, reservePercent, minReserve>>20, maxReserve>>30)
+}
 
 // Run runs the command in the arguments of sys until ctx is done, and returns its exit code.
 func Run(ctx context.Context, sys service.System) int {
 	args := sys.Args[1:]
 	if len(args) == 0 {
-		_, _ = io.WriteString(sys.Stderr, help) // there is no other place to report a failure
+		_, _ = io.WriteString(sys.Stderr, help()) // there is no other place to report a failure
 		return 2
 	}
 
@@ -44,7 +51,7 @@ func Run(ctx context.Context, sys service.System) int {
 	case "admin":
 		return runAdmin(ctx, sys, args[1:])
 	case "help", "-h", "-help", "--help":
-		return printText(sys, help)
+		return printText(sys, help())
 	case "version", "-version", "--version":
 		return printText(sys, "gostore version "+service.Version()+"\n")
 	}

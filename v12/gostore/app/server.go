@@ -20,7 +20,7 @@ const survival = "This store survives crashes, damaged files and a lost index, b
 func runServer(ctx context.Context, sys service.System, args []string) int {
 	switch {
 	case len(args) == 1 && isHelpFlag(args[0]):
-		return printText(sys, help)
+		return printText(sys, help())
 	case len(args) != 1 || !isDirectory(args[0]):
 		return refuseArguments(sys)
 	}

@@ -18,6 +18,11 @@ const (
 
 	// minMemory gives the API service the least that its budget needs.
 	minMemory = 128 << 20
+
+	// The default of DISK_RESERVE is a share of the disk, between two sizes in bytes.
+	reservePercent = 5
+	minReserve     = 64 << 20
+	maxReserve     = 2 << 30
 )
 
 // settings are those that concern the whole process. Each part reads its own.
@@ -91,14 +96,13 @@ func (cfg settings) url() string {
 // defaultReserve returns a DISK_RESERVE for the disk of a directory. The index and the journal share
 // that disk with the objects, and deleting needs both.
 func defaultReserve(path string) (string, error) {
-	const least, most = 64 << 20, 2 << 30
-
 	disk, err := files.SpaceAt(path)
 	if err != nil {
 		return "", err
 	}
 
-	reserve := min(max(disk.Size/20, least), most)
+	share := disk.Size / (100 / reservePercent) // some file systems report a size that cannot be multiplied
+	reserve := min(max(share, minReserve), maxReserve)
 	return fmt.Sprintf("%dMiB", reserve>>20), nil
 }
 
