@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	"encoding/json"
 	"io"
 	"os"
 	"path/filepath"
@@ -17,31 +16,35 @@ import (
 	"gostore/tools/ci"
 )
 
-const chapter1, chapter5 = "../../v1", "../../v5"
+const (
+	chapter1, chapter5 = "../../v1", "../../v5"
+	smallCells         = "1KiBx2,64KiBx1"
+)
 
 // optionsFor returns options for a short run.
 func optionsFor(t *testing.T, args ...string) options {
-	few := []string{"-rounds", "2", "-cells", "1KiBx2,64KiBx1", "-volume", "64KiB", "-dir", t.TempDir()}
+	few := []string{"-rounds", "2", "-volume", "64KiB", "-dir", t.TempDir()}
 	o, err := parse(append(few, args...))
 	require.NoError(t, err)
 	return o
 }
 
-// measure returns what a run prints and the report that it writes as JSON.
-func measure(t *testing.T, o options) (printed string, r report) {
-	o.json = filepath.Join(t.TempDir(), "report.json")
-	var out bytes.Buffer
-	require.NoError(t, run(t.Context(), o, &out))
+// run is like the command, and discards the report.
+func run(ctx context.Context, o options, w io.Writer) error { return newReport(nil).run(ctx, o, w) }
+
+// measure returns what a run prints, and its report.
+func measure(t *testing.T, o options) (string, *report) {
+	var printed strings.Builder
+	r := newReport(nil)
+	require.NoError(t, r.run(t.Context(), o, &printed))
 	requireEmpty(t, o.dir)
-	content, err := os.ReadFile(o.json)
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(content, &r))
+
 	for _, target := range r.Targets {
 		for _, result := range target.Results {
-			require.Empty(t, result.Error, "%s %s %s", target.Name, result.Load, result.cell)
+			require.Zero(t, result.total().Errors, "%s %s", target.Name, result.title())
 		}
 	}
-	return out.String(), r
+	return printed.String(), r
 }
 
 func requireEmpty(t *testing.T, dir string) {
@@ -52,7 +55,7 @@ func requireEmpty(t *testing.T, dir string) {
 
 func TestChapterIsMeasured(t *testing.T) {
 	ci.Only(t)
-	printed, r := measure(t, optionsFor(t, chapter1))
+	printed, r := measure(t, optionsFor(t, "-cells", smallCells, chapter1))
 	require.Contains(t, printed, "| put 1KiBx2 ")
 	require.NotContains(t, printed, "degraded 1KiBx2", "it has one server")
 	require.Len(t, r.Targets, 1)
@@ -69,7 +72,7 @@ func TestChapterIsMeasured(t *testing.T) {
 			require.Positive(t, round.Seconds)
 		}
 		require.Positive(t, result.Millis.P50)
-		require.GreaterOrEqual(t, result.Millis.Max, result.Millis.P99)
+		require.GreaterOrEqual(t, result.Millis.P99, result.Millis.P50)
 	}
 	require.Len(t, v1.Limits, 2)
 	for _, limit := range v1.Limits {
@@ -104,7 +107,7 @@ func TestGetIsCold(t *testing.T) {
 	o := optionsFor(t, name)
 	store, err := openTarget(t.Context(), name, o.dir, o)
 	require.NoError(t, err)
-	defer func() { require.NoError(t, store.close()) }()
+	defer func() { require.NoError(t, store.stop()) }()
 
 	object := newBodies(false).make(1, 1000)[0]
 	_, err = putOp(t.Context(), store.clientFor(loadPut), "key", object)
@@ -115,53 +118,10 @@ func TestGetIsCold(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestGrow measures a store that already has many objects, and draws a plot.
-func TestGrow(t *testing.T) {
-	ci.Only(t) // it waits until a store has settled, twice
-	t.Setenv("STACK", "embedded")
-	plot := filepath.Join(t.TempDir(), "plot.svg")
-	o := optionsFor(t, "-loads", "put,get", "-cells", "1KiBx1", "-rounds", "1", "-grow", "100,300", "-plot", plot,
-		chapter5)
-	printed, r := measure(t, o)
-	require.Regexp(t, `\| 300 +\| +[\d.]+ \| +[\d.]+ \| +[\d.]+ \| +[\d.]+ \|`, printed)
-	require.Len(t, r.Growth, 2)
-	for _, g := range r.Growth {
-		require.Len(t, g.Results, 2)
-		require.Empty(t, g.Results[0].Error)
-		require.Positive(t, g.Start)
-		require.Positive(t, g.Memory)
-	}
-	content, err := os.ReadFile(plot)
-	require.NoError(t, err)
-	require.Contains(t, string(content), "objects there already")
-}
-
-// TestFill checks how many shards and versions fill has added.
-func TestFill(t *testing.T) {
-	ci.Only(t)
-	t.Setenv("STACK", "embedded")
-	o := optionsFor(t, chapter5)
-	c, err := openTarget(t.Context(), chapter5, o.dir, o)
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, c.close()) })
-	g := growth{Objects: 30}
-	require.NoError(t, g.fill(t.Context(), c, 0))
-	for _, p := range c.data {
-		files, err := os.ReadDir(filepath.Join(p.Root, "objects"))
-		require.NoError(t, err)
-		require.GreaterOrEqual(t, len(files), 30)
-	}
-	_, err = c.client.get(t.Context(), "grow-29")
-	require.ErrorContains(t, err, "503", "its shards cannot be read")
-	_, err = c.client.get(t.Context(), "grow-30")
-	require.ErrorContains(t, err, "404")
-}
-
 func TestCompare(t *testing.T) {
 	ci.Only(t)
-	s3 := newFakeS3(t)
-	printed, r := measure(t, optionsFor(t, "-compare", chapter1, s3.URL))
-	require.Contains(t, printed, "**"+chapter1+" and "+strings.TrimPrefix(s3.URL, "http://")+"**, in turns")
+	printed, r := measure(t, optionsFor(t, "-compare", "-cells", smallCells, chapter1, chapter1))
+	require.Contains(t, printed, "**"+chapter1+" and "+chapter1+"**, in turns")
 	require.Len(t, r.Targets, 2)
 	require.Len(t, r.Ratios, 4*2)
 	require.Regexp(t, `\| peak MiB +\| +\d`, printed)
@@ -169,24 +129,13 @@ func TestCompare(t *testing.T) {
 		require.Len(t, ratio.Rounds, 2)
 		require.Positive(t, ratio.Median)
 	}
-	require.Positive(t, s3.puts)
-	require.Zero(t, s3.unsigned)
-	require.Empty(t, s3.objects, "the bucket was emptied and removed")
-}
-
-func TestUnsigned(t *testing.T) {
-	s3 := newFakeS3(t)
-	measure(t, optionsFor(t, "-unsigned", "-cells", "1KiBx2", "-rounds", "1", s3.URL))
-	require.Positive(t, s3.puts)
-	require.Equal(t, s3.puts, s3.unsigned)
 }
 
 func TestWrongBytesAreErrors(t *testing.T) {
 	s3 := newFakeS3(t)
-	c, err := openTarget(t.Context(), s3.URL, t.TempDir(), optionsFor(t, s3.URL))
-	require.NoError(t, err)
+	c := targetAt(t, s3.Server)
 	b := newBodies(false).make(1, 1000)[0]
-	_, err = putOp(t.Context(), c.client, "key", b)
+	_, err := putOp(t.Context(), c.client, "key", b)
 	require.NoError(t, err)
 	buffer := make([]byte, 100)
 	n, err := getOp(t.Context(), c.client, "key", 1000, &b.digest, buffer)
@@ -197,7 +146,6 @@ func TestWrongBytesAreErrors(t *testing.T) {
 	s3.broken = true
 	_, err = getOp(t.Context(), c.client, "key", 1000, &b.digest, buffer)
 	require.ErrorContains(t, err, "wrong SHA-256")
-	require.NoError(t, c.close())
 }
 
 func TestFailedOperationsAreCounted(t *testing.T) {
@@ -216,7 +164,7 @@ func TestFailedOperationsAreCounted(t *testing.T) {
 
 func TestInterruptedRunLeavesNothing(t *testing.T) {
 	ci.Only(t)
-	o := optionsFor(t, "-rounds", "1000000", chapter1)
+	o := optionsFor(t, "-rounds", "1000000", "-cells", smallCells, chapter1)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	ended := make(chan error)
@@ -279,28 +227,41 @@ func TestCells(t *testing.T) {
 }
 
 func TestInvalidOptions(t *testing.T) {
-	for _, args := range [][]string{
-		{}, {"-compare", "v5"}, {"-compare", "v1", "v2", "v3"}, {"-rounds", "0", "v5"}, {"-loads", "put,take", "v5"},
-		{"-cells", "4", "v5"},
-		{"-volume", "much", "v5"},
-		{"-jobs", "photos", "minio"},
-		{"-jobs", "all", "-list", "5000", "minio"},
-		{"-jobs", "all", "-content", "text", "minio"},
-		{"-ranges", "-jobs", "all", "s3:v12"},
-		{"-ranges", "-maintenance", "s3:v12"},
-		{"-link", "1", "minio"},
-		{"-link", "0gbit", "minio"},
-		{"-link", "1gbit", "v12"},
-		{"-link", "1gbit", "seaweedfs"},
-		{"-link", "1gbit", "-ranges", "s3:v12"},
-		{"-link", "1gbit", "-profile", "dir", "s3:v12"},
-		{"-nights", "dir", "v12"},
-		{"-nights", "dir", "-link", "1gbit", "s3:v12"},
+	t.Setenv("STACK", "embedded")
+	for args, want := range map[string]string{
+		"":                                "no target",
+		"v1 v2":                           "one target, or two with -compare",
+		"-compare v5":                     "one target, or two with -compare",
+		"-compare v1 v2 v3":               "one target, or two with -compare",
+		"servers":                         "needs -idle",
+		"-idle=false servers":             "needs -idle",
+		"-rounds 0 v5":                    "at least one",
+		"-loads put,take v5":              "not a load",
+		"-cells 4 v5":                     "not a size and a number",
+		"-volume much v5":                 "not a size",
+		"-jobs photos minio":              "not a job",
+		"-jobs all -idle minio":           "one measurement at a time",
+		"-nights dir -link 1gbit s3:v12":  "one measurement at a time",
+		"-jobs all -content text minio":   "-jobs takes no -content",
+		"-link 1gbit -profile dir s3:v12": "-link takes no -profile",
+		"-congestion bbr v12":             "takes no -congestion",
+		"-link 1 minio":                   "not a rate",
+		"-link 0gbit minio":               "not a rate",
+		"-link 1gbit v12":                 "chapters over S3",
+		"-nights dir v12":                 "chapters over S3",
+		"-restore 0 v12":                  "not a number of objects",
+		"-recover 100 v12 v12":            "takes one target",
+		"-versions 3000 v12":              "such as server:v12",
+		"-versions 100 server:v12":        "at least 3000",
+		"-scale 20000,10000 v12":          "more objects each time",
 	} {
-		o, err := parse(args)
-		require.Error(t, err, "%v gives %v", args, o)
+		_, err := parse(strings.Fields(args))
+		require.ErrorContains(t, err, want, args)
 	}
-	for _, name := range []string{"nowhere", "../../docs", "http://127.0.0.1:1"} {
+}
+
+func TestUnknownTargets(t *testing.T) {
+	for _, name := range []string{"nowhere", "../../docs"} {
 		o := optionsFor(t, name)
 		require.Error(t, run(t.Context(), o, io.Discard), name)
 		requireEmpty(t, o.dir)
@@ -328,26 +289,11 @@ func TestTable(t *testing.T) {
 	}
 }
 
-func TestSettings(t *testing.T) {
-	for name, want := range map[string][]string{
-		"v8":                      {"v8"},
-		"A=1 B=2s ../v8":          {"A=1", "B=2s", "../v8"},
-		"A=1 /my chapters/v8":     {"A=1", "/my chapters/v8"},
-		"/my chapters, b=2/a b=1": {"/my chapters, b=2/a b=1"},
-		"":                        {""},
-	} {
-		settings, chapter := settingsOf(name)
-		require.Equal(t, want, append(settings, chapter))
-	}
-}
-
-// TestPass checks that maintenance takes the links for shards that are named and at home.
-func TestPass(t *testing.T) {
+// TestRestore fails if the measurement no longer fits chapter 12, or ends before all shards are back.
+func TestRestore(t *testing.T) {
 	ci.Only(t)
 	t.Setenv("STACK", "embedded")
-	o, err := parse([]string{"-dir", t.TempDir(), "-pass", "600", "../../v11"})
-	require.NoError(t, err)
-	var printed strings.Builder
-	require.NoError(t, run(t.Context(), o, &printed))
-	require.Regexp(t, `\| 600 +\| +[\d.]+ \|`, printed.String())
+
+	printed, _ := measure(t, optionsFor(t, "-restore", "50", "../../v12"))
+	require.Regexp(t, `shards verified on the new disk +\| +\d\d`, printed)
 }

@@ -10,8 +10,8 @@ import (
 
 // cell is an object size and a number of concurrent clients, written 64KiBx4.
 type cell struct {
-	Size    int64 `json:"size"` // in bytes
-	Clients int   `json:"clients"`
+	Size    int64 // in bytes
+	Clients int
 }
 
 // A cell transfers about the same volume whatever its object size, within limits: every client has enough to do, and
@@ -93,21 +93,6 @@ func parseLoad(s string) (load, error) {
 		return "", fmt.Errorf("%q is not a load: there are %v", s, allLoads())
 	}
 	return load(s), nil
-}
-
-// listOf returns a flag function for a comma-separated list.
-func listOf[T any](list *[]T, parse func(string) (T, error)) func(string) error {
-	return func(s string) error {
-		*list = nil
-		for part := range strings.SplitSeq(s, ",") {
-			item, err := parse(strings.TrimSpace(part))
-			if err != nil {
-				return err
-			}
-			*list = append(*list, item)
-		}
-		return nil
-	}
 }
 
 // byLoad orders results as in the tables: by load, then by size, then by clients.

@@ -20,18 +20,18 @@ import (
 // dataOrphanAge is how long the data services protect a new shard during -scale.
 const dataOrphanAge = time.Minute
 
-// startChapter starts a chapter with its own RabbitMQ and Elasticsearch. name is the directory of the chapter. As in a
-// shell, settings for its services may come first. With "s3:" before the directory, the client uses S3.
+// s3Prefix comes before the directory of a chapter whose client uses S3.
+const s3Prefix = "s3:"
+
+// startChapter starts the chapter in the directory name, with its own RabbitMQ and Elasticsearch.
 func startChapter(ctx context.Context, name, dir string, o options) (t *target, err error) {
-	settings, chapter := settingsOf(name)
-	chapter, overS3 := strings.CutPrefix(chapter, "s3:")
+	chapter, overS3 := strings.CutPrefix(name, s3Prefix)
 	chapter, err = filepath.Abs(chapter)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := os.Stat(filepath.Join(chapter, "go.mod")); err != nil {
-		return nil, fmt.Errorf("%s is neither a chapter, nor \"minio\", nor \"seaweedfs\", nor the URL of an S3 endpoint: %w",
-			name, err)
+		return nil, fmt.Errorf("%s is neither a chapter nor another target: %w", name, err)
 	}
 	var release []func() error // released in reverse order
 	stop := func() error {
@@ -51,7 +51,7 @@ func startChapter(ctx context.Context, name, dir string, o options) (t *target, 
 		return nil, err
 	}
 	release = append(release, ports.Release)
-	cfg := cluster.Config{Chapter: chapter, Dir: dir, Env: settings}
+	cfg := cluster.Config{Chapter: chapter, Dir: dir}
 	if err := addresses(&cfg, ports, o); err != nil {
 		return nil, err
 	}
@@ -136,17 +136,6 @@ func (t *target) useS3(ctx context.Context, c *cluster.Cluster, o options) error
 	return nil
 }
 
-// settingsOf splits a name into settings and the directory.
-func settingsOf(name string) (settings []string, chapter string) {
-	for {
-		setting, rest, more := strings.Cut(name, " ")
-		if !more || !strings.Contains(setting, "=") {
-			return settings, name
-		}
-		settings, name = append(settings, setting), rest
-	}
-}
-
 func chapterTarget(name string, c *cluster.Cluster, cfg cluster.Config, stop func() error) *target {
 	t := &target{name: name, about: "one server", client: newStoreClient(c.API[0].URL()), stop: stop}
 	t.api, t.maintenance = c.API[0], c.Maintenance
@@ -191,7 +180,7 @@ func addresses(cfg *cluster.Config, ports *cluster.Ports, o options) (err error)
 	if cachesVersions(cfg.Chapter) && slices.Contains(o.loads, loadGet) {
 		apiServices = 2
 	}
-	services := o.services + apiServices
+	services := dataServices + apiServices
 	if cluster.Single(cfg.Chapter) {
 		services = 1
 	}
@@ -203,7 +192,7 @@ func addresses(cfg *cluster.Config, ports *cluster.Ports, o options) (err error)
 	cfg.APIServices = taken[services-apiServices : services]
 	if o.profile != "" {
 		cfg.DebugAddresses = taken[services:]
-	} else if (o.maintain || o.withMaintenance() > 0) && cluster.HasMaintenance(cfg.Chapter) {
+	} else if o.maintain && cluster.HasMaintenance(cfg.Chapter) {
 		cfg.DebugAddresses = taken[services:] // for the metrics of the API service
 		if taken, err = ports.Take(1); err != nil {
 			return err

@@ -17,7 +17,6 @@ type client interface {
 	put(ctx context.Context, key string, b body) error
 	// get opens an object. The caller must read all of it and close it.
 	get(ctx context.Context, key string) (io.ReadCloser, error)
-	close() error
 }
 
 // opTimeout bounds one operation.
@@ -80,9 +79,4 @@ func (c *storeClient) do(request *http.Request) (*http.Response, error) {
 	line, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10))
 	return nil, fmt.Errorf("%s %s: %s: %s", request.Method, request.URL.Path, answer.Status,
 		strings.TrimSpace(string(line)))
-}
-
-func (c *storeClient) close() error {
-	c.http.CloseIdleConnections()
-	return nil
 }

@@ -8,12 +8,12 @@ import (
 
 // ratio is the throughput of the first target divided by that of the second, round by round.
 type ratio struct {
-	Load load `json:"load"`
+	Load load
 	cell
-	First  float64   `json:"first"` // operations per second
-	Second float64   `json:"second"`
-	Rounds []float64 `json:"rounds"`
-	Median float64   `json:"median"`
+	First  float64 // operations per second
+	Second float64
+	Rounds []float64
+	Median float64
 }
 
 // compare returns the ratios of two targets that were measured in turns. It omits loads that the

@@ -32,7 +32,7 @@ const (
 // costRun measures what a page of a listing and a blob in a pass cost as one store grows. It knows
 // only the store's programs, requests and formats, so it can compare releases.
 type costRun struct {
-	scale
+	storeRun
 	options options
 	shape   shape
 	s3      *s3Client
@@ -46,10 +46,12 @@ type costRun struct {
 
 // measureCosts measures a new store for each shape. It goes on after a failure.
 func measureCosts(ctx context.Context, o options, dir string, w io.Writer) error {
+	o.maintain = true
+
 	var errs []error
 	for _, shape := range o.shapes {
 		err := withTargets(ctx, o, dir, o.targets, func(progress *progress, targets []*target) error {
-			r := &costRun{scale: scale{target: targets[0], progress: progress}, options: o, shape: shape}
+			r := &costRun{storeRun: storeRun{target: targets[0], progress: progress}, options: o, shape: shape}
 			r.figures.add("size", "load s", "index MiB", "journal MiB", "maintenance peak MiB", "writes", "failed")
 			runErr := r.run(ctx)
 
@@ -72,8 +74,6 @@ func (r *costRun) run(ctx context.Context) error {
 	}
 
 	switch r.shape {
-	case shapeResting:
-		return r.runResting(ctx)
 	case shapeSmall:
 		r.besideWriter(ctx, r.listSmallStore)
 	case shapeSkipped:
@@ -143,7 +143,7 @@ func (r *costRun) prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	small := &target{client: &s3Client{core: r.s3.core, bucket: smallBucket}}
+	small := &s3Client{core: r.s3.core, bucket: smallBucket}
 	if err := fillBucket(ctx, small, smallKeys); err != nil {
 		return err
 	}
@@ -191,9 +191,6 @@ func (r *costRun) measureAll(ctx context.Context) (cells []string, err error) {
 		if r.shape == shapeSkipped {
 			r.listSkipped(ctx)
 			return
-		}
-		if r.options.commands {
-			r.record(r.runCommand(ctx, "usage"))
 		}
 		err = passes.run(ctx)
 	})
@@ -265,11 +262,7 @@ func (r *costRun) sampleIdle(ctx context.Context, poll func()) {
 // newFinding returns the cost of a pass between two readings of the meter.
 func (r *costRun) newFinding(name string, from, to reading) finding {
 	total := to.minus(from)
-	f := finding{name: name, size: r.size, total: total, background: r.idle.during(total.wall)}
-	if r.shape != shapeResting { // there, most costs do not depend on the blobs
-		f.blobs = r.size
-	}
-	return f
+	return finding{name: name, size: r.size, blobs: r.size, total: total, background: r.idle.during(total.wall)}
 }
 
 // record keeps a finding, and shows it immediately, because the table may be an hour away.
@@ -288,23 +281,14 @@ func withLimit(ctx context.Context, limit time.Duration) (context.Context, conte
 	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("not finished after %v", limit))
 }
 
-// runCommand runs the operator's program, and returns what that has cost.
-func (r *costRun) runCommand(ctx context.Context, args ...string) finding {
+// runCommand runs the operator's program.
+func (r *costRun) runCommand(ctx context.Context, args ...string) error {
 	ctx, cancel := withLimit(ctx, r.options.limit)
 	defer cancel()
 
-	before := r.meter.read()
-	cmd := r.admin(ctx, args...)
-	output, err := cmd.CombinedOutput()
-	f := r.newFinding(args[0], before, r.meter.read())
-
-	f.total.services += cmd.CPUTime().Seconds()
-	if ctx.Err() != nil {
-		err = context.Cause(ctx)
-	}
+	output, err := r.admin(ctx, args...).CombinedOutput()
 	if err != nil {
-		const shown = 200 // bytes: lines of progress come first
-		f.err = fmt.Errorf("%w: %q", err, output[max(len(output)-shown, 0):])
+		return fmt.Errorf("admin %s: %w: %q", args[0], cmp.Or(context.Cause(ctx), err), output)
 	}
-	return f
+	return nil
 }

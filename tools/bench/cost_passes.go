@@ -30,8 +30,6 @@ type passRun struct {
 	last       maintenanceReport
 	sweepBegan atomic.Pointer[reading]
 
-	keepsProgress bool // the release remembers its last pass, and skips what has not changed
-
 	journalBytes int64  // after the checkpoint, before compression
 	peakBytes    uint64 // resident memory of maintenance
 }
@@ -48,8 +46,7 @@ func (p *passRun) run(ctx context.Context) error {
 	if err := p.raiseEpoch(ctx); err != nil {
 		return err
 	}
-	p.keepsProgress, err = p.forgetProgress(ctx)
-	if err != nil {
+	if err := p.forgetProgress(ctx); err != nil {
 		return err
 	}
 
@@ -97,33 +94,19 @@ func (p *passRun) watchSweep() (*httptest.Server, error) {
 func (p *passRun) measureInTurn(ctx context.Context) error {
 	p.count(ctx)
 
-	if err := p.pause(ctx); err != nil {
+	if err := p.runCommand(ctx, "pause", "--for", "24h"); err != nil {
 		return err
 	}
 	p.simulation.blocksJournal.Store(false)
 	if !p.checkpoint(ctx) {
-		resumeErr := p.runCommand(ctx, "resume").err
+		resumeErr := p.runCommand(ctx, "resume")
 		return errors.Join(fmt.Errorf("no collector and no sweep at %d: they need a checkpoint", p.size), resumeErr)
 	}
 
 	if !p.last.Counted.IsZero() { // otherwise maintenance is not idle
 		p.sampleIdle(ctx, func() { _, _ = p.report(ctx) }) // only the cost of a report matters
 	}
-	if p.options.commands {
-		p.record(p.runCommand(ctx, "ok-to-stop", p.simulation.proxies[0].Listener.Addr().String()))
-	}
-	if p.shape == shapeResting {
-		return p.collectAtRest(ctx)
-	}
-	return p.collect(ctx, "")
-}
-
-// pause stops the collector. It begins a new pass when the pause ends.
-func (p *passRun) pause(ctx context.Context) error {
-	if err := p.runCommand(ctx, "pause", "--for", "24h").err; err != nil {
-		return fmt.Errorf("pause maintenance: %w", err)
-	}
-	return nil
+	return p.collect(ctx)
 }
 
 // follow polls the report until isDone returns true for it, or until the time limit.
@@ -208,16 +191,15 @@ func (p *passRun) checkpoint(ctx context.Context) bool {
 }
 
 // collect ends the pause, and measures the collector and the sweep. Each has its own time limit.
-// The names of the findings begin with label.
-func (p *passRun) collect(ctx context.Context, label string) error {
+func (p *passRun) collect(ctx context.Context) error {
 	first := p.last
 	hasEnded := func(r maintenanceReport) bool { return r.Passes > first.Passes }
 	p.sweepBegan.Store(nil)
 	p.simulation.listed.Store(0)
 
 	before := p.meter.read()
-	if err := p.runCommand(ctx, "resume").err; err != nil {
-		return fmt.Errorf("resume maintenance: %w", err)
+	if err := p.runCommand(ctx, "resume"); err != nil {
+		return err
 	}
 	err := p.follow(ctx, p.options.limit, func(r maintenanceReport) bool {
 		return hasEnded(r) || p.sweepBegan.Load() != nil
@@ -228,13 +210,13 @@ func (p *passRun) collect(ctx context.Context, label string) error {
 		if err == nil {
 			err = fmt.Errorf("stopped: %s", p.last.Stopped)
 		}
-		f := p.newFinding(label+"collector", before, p.meter.read())
+		f := p.newFinding("collector", before, p.meter.read())
 		f.note = p.noteCount(first.Counted)
 		p.recordWalk(f, err)
 		return fmt.Errorf("no sweep at %d: the collector has not got that far", p.size)
 	}
 
-	collector := p.newFinding(label+"collector", before, *between)
+	collector := p.newFinding("collector", before, *between)
 	collector.note = p.noteCount(first.Counted)
 	if p.simulatedBlobs() > 0 && p.simulation.listed.Load() == 0 {
 		collector.note = "no walk"
@@ -249,7 +231,7 @@ func (p *passRun) collect(ctx context.Context, label string) error {
 		err = p.checkCollected()
 	}
 
-	sweep := p.newFinding(label+"sweep", *between, p.meter.read())
+	sweep := p.newFinding("sweep", *between, p.meter.read())
 	sweep.note = p.noteCount(counted)
 	sweep.err = err
 	p.record(sweep)

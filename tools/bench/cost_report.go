@@ -21,23 +21,19 @@ type finding struct {
 	name       string
 	size       int
 	pages      int     // of a listing
-	blobs      int     // of a pass; if it has failed, as far as it may have got; 0 for its whole cost
+	blobs      int     // of a pass; if it has failed, as far as it may have got
 	total      reading // with the background
 	background reading // what the store would have spent anyway
 	note       string
 	err        error
 }
 
-// perUnit converts seconds to milliseconds for each page, or to microseconds for each blob. Without
-// pages and blobs, it leaves them as they are.
+// perUnit converts seconds to milliseconds for each page, or to microseconds for each blob.
 func (f finding) perUnit(seconds float64) float64 {
 	if f.pages > 0 {
 		return 1e3 * seconds / float64(f.pages)
 	}
-	if f.blobs > 0 {
-		return 1e6 * seconds / float64(f.blobs)
-	}
-	return seconds
+	return 1e6 * seconds / float64(f.blobs)
 }
 
 func (f finding) net() reading { return f.total.minus(f.background) }
@@ -55,8 +51,6 @@ func (f finding) cells() []string {
 	if f.pages > 0 {
 		name = f.name + ", ms/page"
 		wall /= float64(f.pages)
-	} else if f.blobs == 0 {
-		name = f.name + ", s"
 	}
 
 	net := f.net()

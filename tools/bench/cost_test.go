@@ -17,7 +17,7 @@ import (
 func TestScale(t *testing.T) {
 	ci.Only(t)
 	t.Setenv("STACK", "embedded")
-	o := optionsFor(t, "-scale", "2000", "-rounds", "1", "-commands", "-limit", "2m", "../../v12")
+	o := optionsFor(t, "-scale", "2000", "-rounds", "1", "-limit", "2m", "../../v12")
 
 	var printed strings.Builder
 	require.NoError(t, run(t.Context(), o, &printed))
@@ -25,14 +25,11 @@ func TestScale(t *testing.T) {
 	for _, name := range []string{"small store", "keys, middle", "folders, end", "in a folder"} {
 		require.Contains(t, printed.String(), "| "+name+", ms/page")
 	}
-	for _, name := range []string{"usage", "count", "checkpoint", "ok-to-stop", "collector", "sweep"} {
+	for _, name := range []string{"count", "checkpoint", "collector", "sweep"} {
 		require.Equal(t, 2, strings.Count(printed.String(), "| "+name+", µs/blob"), "%s, for small and pieces", name)
 	}
 	for _, name := range []string{"small folders", "large folders", "keys after deleted", "one key after deleted"} {
 		require.Contains(t, printed.String(), "| "+name+", ms/page")
-	}
-	for _, name := range []string{"sweep", "idle collector", "idle sweep", "background", "after overwrites: sweep"} {
-		require.Contains(t, printed.String(), "| "+name+", s")
 	}
 	requireEmpty(t, o.dir)
 }

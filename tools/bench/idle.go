@@ -14,7 +14,7 @@ const idleObjects = 1200
 
 // idleRun measures what a store costs while it has no client.
 type idleRun struct {
-	scale
+	storeRun
 	window time.Duration
 }
 
@@ -25,7 +25,7 @@ func measureIdle(ctx context.Context, o options, dir string, w io.Writer) error 
 
 	for _, name := range o.targets {
 		err := withTargets(ctx, o, dir, []string{name}, func(progress *progress, targets []*target) error {
-			r := &idleRun{scale: scale{target: targets[0], progress: progress}, window: o.window}
+			r := &idleRun{storeRun: storeRun{target: targets[0], progress: progress}, window: o.window}
 			return r.run(ctx, o.settle, w)
 		})
 		if err != nil {
@@ -83,7 +83,7 @@ func (r *idleRun) fill(ctx context.Context) error {
 		}
 	}
 
-	if err := r.seed(ctx, partitions); err != nil {
+	if err := r.seed(ctx); err != nil {
 		return err
 	}
 	m := drive(ctx, fillers, idleObjects-partitions, func(ctx context.Context, i int, _ []byte) (int64, error) {

@@ -26,7 +26,6 @@ const (
 	shapePieces  shape = "pieces"  // each key has piecesPerObject blobs
 	shapeDeleted shape = "deleted" // each key has left two tombstones, and no blob
 	shapeSkipped shape = "skipped" // like small, with buckets whose listings skip most keys; no passes
-	shapeResting shape = "resting" // like small, without a writer; no listings
 )
 
 const (
@@ -35,6 +34,7 @@ const (
 )
 
 const (
+	bulk            = 5000 // documents in a request
 	piecesPerObject = 1000
 	pieceSize       = 8 * mib
 	keysPerFolder   = 1000
@@ -43,10 +43,10 @@ const (
 
 func parseShape(text string) (shape, error) {
 	switch s := shape(text); s {
-	case shapeSmall, shapePieces, shapeDeleted, shapeSkipped, shapeResting:
+	case shapeSmall, shapePieces, shapeDeleted, shapeSkipped:
 		return s, nil
 	}
-	return "", fmt.Errorf("%q is not small, pieces, deleted, skipped or resting", text)
+	return "", fmt.Errorf("%q is not small, pieces, deleted or skipped", text)
 }
 
 // folderOf returns the folder of the i-th key. New folders lie between the old ones.
@@ -129,6 +129,27 @@ func addDocuments(ctx context.Context, t *target, from, to int, write func(w io.
 		return err
 	}
 	return ctx.Err()
+}
+
+// post sends a bulk request.
+func post(ctx context.Context, url, body string) error {
+	ctx, cancel := context.WithTimeout(ctx, opTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/x-ndjson")
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close() // ignore the error: ReadAll reads the whole body
+	text, err := io.ReadAll(answer.Body)
+	if err == nil && (answer.StatusCode != http.StatusOK || !strings.Contains(string(text), `"errors":false`)) {
+		err = fmt.Errorf("bulk request: %s: %.300s", answer.Status, text)
+	}
+	return err
 }
 
 // askIndex sends a request for a path below the index, and decodes the response into result.
@@ -220,43 +241,11 @@ func (t *target) forgetQueries(ctx context.Context) error {
 	return t.askIndex(ctx, http.MethodPost, "/_cache/clear?query=true", nil, new(any))
 }
 
-// countVersions returns how many versions a bucket has now, without tombstones.
-func (t *target) countVersions(ctx context.Context, bucket string) (int, error) {
-	if err := t.askIndex(ctx, http.MethodPost, "/_refresh", nil, new(any)); err != nil {
-		return 0, err
-	}
-
-	// "0" follows "/" in ASCII.
-	const format = `{"size":0,"track_total_hits":true,"query":{"range":{"name":{"gte":"%[1]s/","lt":"%[1]s0"}}}}`
-	var response struct {
-		Hits struct{ Total struct{ Value int } }
-	}
-	err := t.askIndex(ctx, http.MethodPost, "/_search", fmt.Appendf(nil, format, bucket), &response)
-	return response.Hits.Total.Value, err
-}
-
 // forgetProgress deletes the documents that let maintenance skip work, so that its next pass reads
-// everything. It reports whether there were any: release 1.1 has none.
-func (t *target) forgetProgress(ctx context.Context) (found bool, err error) {
+// everything.
+func (t *target) forgetProgress(ctx context.Context) error {
 	const lines = `{"delete":{"_id":"sweep"}}` + "\n" + `{"delete":{"_id":"walk"}}` + "\n"
-
-	var response struct {
-		Errors bool
-		Items  []struct{ Delete struct{ Status int } }
-	}
-	if err := t.askIndex(ctx, http.MethodPost, "-maintenance/_bulk", []byte(lines), &response); err != nil {
-		return false, err
-	}
-	if response.Errors {
-		return false, fmt.Errorf("delete the documents sweep and walk: %+v", response.Items)
-	}
-
-	for _, item := range response.Items {
-		if item.Delete.Status == http.StatusOK {
-			return true, nil
-		}
-	}
-	return false, nil
+	return post(ctx, t.metadata+"-maintenance/_bulk", lines)
 }
 
 // raiseEpoch makes the index look recovered. The journal then begins a checkpoint immediately, and

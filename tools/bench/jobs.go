@@ -50,9 +50,8 @@ type jobRunner struct {
 // run runs round 0, which is a warm-up, and the measured rounds.
 func (j *jobRunner) run(ctx context.Context) error {
 	for _, t := range j.targets {
-		c, speaksS3 := t.client.(*s3Client)
-		if !speaksS3 || c.core.EndpointURL().Scheme != j.o.scheme() {
-			return fmt.Errorf("%s: -jobs needs S3 over plain HTTP, as in s3:v12", t.name)
+		if _, speaksS3 := t.client.(*s3Client); !speaksS3 {
+			return fmt.Errorf("%s: -jobs needs S3, as in s3:v12", t.name)
 		}
 	}
 
@@ -75,7 +74,7 @@ func (j *jobRunner) runWorkload(ctx context.Context, w workload, round int) erro
 		return err
 	}
 
-	t := turn{workload: w, round: round, files: files, dir: filepath.Join(j.dir, "turn"), links: j.o.links}
+	t := turn{workload: w, round: round, files: files, dir: filepath.Join(j.dir, "turn")}
 	if w.program == restic {
 		if err := initRepositories(ctx, filepath.Join(j.dir, "repository"), j.targets, t.folder()); err != nil {
 			return err
@@ -156,7 +155,6 @@ type turn struct {
 	files     fileSet
 	dir       string // for all that the program writes
 	profiles  string // directory, or empty
-	links     *links // nil on loopback
 }
 
 func (t turn) job() string { return t.workload.job(t.direction) }
@@ -190,9 +188,7 @@ func (t turn) run(ctx context.Context) (timing, error) {
 	endpoint := t.client().core.EndpointURL()
 	url := endpoint.Scheme + "://" + endpoint.Host
 	var settings []string
-	if t.links != nil {
-		settings = []string{"AWS_CA_BUNDLE=" + t.links.files.CA, "SSL_CERT_FILE=" + t.links.files.CA}
-	} else if t.workload.program == awsCLI {
+	if t.workload.program == awsCLI {
 		proxy, err := startTLSProxy(ctx, t.dir, endpoint)
 		if err != nil {
 			return timing{}, err
@@ -227,7 +223,7 @@ func (t turn) run(ctx context.Context) (timing, error) {
 // measure times a program from its start to its exit.
 func (t turn) measure(cmd *exec.Cmd) (timing, error) {
 	watch := startStopwatch(t.target)
-	output, err := t.runOnClient(cmd)
+	output, err := cmd.CombinedOutput()
 	if err != nil {
 		return timing{}, fmt.Errorf("%s: %w: %s", cmd, err, output)
 	}
@@ -235,17 +231,4 @@ func (t turn) measure(cmd *exec.Cmd) (timing, error) {
 	took := watch.stop()
 	took.ClientCPU = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 	return took, checkOutput(t.direction, string(output))
-}
-
-// runOnClient runs a program on the client's machine, and returns all its output.
-func (t turn) runOnClient(cmd *exec.Cmd) (output []byte, err error) {
-	if t.links == nil {
-		return cmd.CombinedOutput()
-	}
-
-	err = t.links.wires.On(clientMachine, func() error {
-		output, err = cmd.CombinedOutput()
-		return err
-	})
-	return output, err
 }

@@ -9,10 +9,10 @@ import (
 
 // jobResult has the rounds of one job, without the warm-up.
 type jobResult struct {
-	Job    string       `json:"job"`
-	Files  int64        `json:"files"`
-	Size   int64        `json:"size"` // of each file, in bytes
-	Rounds roundTimings `json:"rounds"`
+	Job    string
+	Files  int64
+	Size   int64 // of each file, in bytes
+	Rounds roundTimings
 
 	direction direction
 }

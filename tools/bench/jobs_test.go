@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"io"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"github.com/minio/minio-go/v7"
 	"github.com/stretchr/testify/require"
 
 	"gostore/tools/ci"
@@ -42,25 +40,35 @@ func fakeRclone(t *testing.T, onDownload string) {
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 }
 
+// newJobRunner returns a runner for one job on fake stores.
+func newJobRunner(t *testing.T, job string, stores ...*fakeS3) *jobRunner {
+	runner := &jobRunner{o: optionsFor(t, "-jobs", job, "minio"), dir: t.TempDir(), progress: &progress{}}
+	for _, store := range stores {
+		runner.targets = append(runner.targets, targetAt(t, store.Server))
+	}
+	return runner
+}
+
 func TestTargetsTakeTurnsAtSelectedJob(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	fakeRclone(t, `cp -R . "$3"; printf %s "$RCLONE_CONFIG_STORE_ENDPOINT" >>'`+log+`'`)
-	a := newFakeS3(t).URL
-	b := newFakeS3(t).URL
+	a := newFakeS3(t)
+	b := newFakeS3(t)
 
-	_, r := measure(t, optionsFor(t, "-jobs", "large-down", a, b))
+	runner := newJobRunner(t, "large-down", a, b)
+	require.NoError(t, runner.run(t.Context()))
 
-	require.Len(t, r.Jobs, 1)
-	require.Equal(t, "large-down", r.Jobs[0].Job)
-	require.Len(t, r.Jobs[0].Rounds, 2, "the warm-up does not count")
+	require.Len(t, runner.results, 1)
+	require.Equal(t, "large-down", runner.results[0].Job)
+	require.Len(t, runner.results[0].Rounds, 2, "the warm-up does not count")
 
 	order, err := os.ReadFile(log)
 	require.NoError(t, err)
-	require.Equal(t, a+b+b+a+a+b, string(order))
+	require.Equal(t, a.URL+b.URL+b.URL+a.URL+a.URL+b.URL, string(order))
 }
 
-// TestFailedJobHasNoFigures selects only an upload. The jobs after it must check it anyway.
-func TestFailedJobHasNoFigures(t *testing.T) {
+// TestFailedJobEndsRun selects only an upload. The jobs after it must check it anyway.
+func TestFailedJobEndsRun(t *testing.T) {
 	for want, onDownload := range map[string]string{
 		"exit status 3":             `cp -R . "$3"; exit 3`,
 		"had to retry":              `cp -R . "$3"; echo ERROR : Attempt 1/3 failed`,
@@ -70,12 +78,8 @@ func TestFailedJobHasNoFigures(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			fakeRclone(t, onDownload)
-			o := optionsFor(t, "-jobs", "small-up", newFakeS3(t).URL)
-
-			var out bytes.Buffer
-			require.ErrorContains(t, run(t.Context(), o, &out), want)
-			require.NotContains(t, out.String(), "|")
-			requireEmpty(t, o.dir)
+			runner := newJobRunner(t, "small-up", newFakeS3(t))
+			require.ErrorContains(t, runner.run(t.Context()), want)
 		})
 	}
 }
@@ -122,32 +126,4 @@ func TestNoCPURatioWithoutProcesses(t *testing.T) {
 
 	lastHidden := roundTimings{{{CPU: 1}, {CPU: 0}}}
 	require.Equal(t, "–", lastHidden.cpuRatio(0, []process{{}}))
-}
-
-// TestVersionsOfFailedJobAreRemoved closes a client whose job has not come to its purge. If it fails, a run
-// leaves a bucket in the user's own store.
-func TestVersionsOfFailedJobAreRemoved(t *testing.T) {
-	ci.Only(t)
-	t.Setenv("STACK", "embedded")
-	const spec = "s3:../../v12"
-	o := optionsFor(t, spec)
-	store, err := openTarget(t.Context(), spec, o.dir, o)
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, store.close()) })
-
-	client := *store.client.(*s3Client)
-	client.bucket = "failed"
-	require.NoError(t, client.core.MakeBucket(t.Context(), client.bucket, minio.MakeBucketOptions{}))
-	require.NoError(t, client.makeVersionedBucket(t.Context()))
-	for range 2 {
-		empty := bytes.NewReader(nil)
-		_, err := client.core.Client.PutObject(t.Context(), client.versionedBucket(), "key", empty, 0,
-			minio.PutObjectOptions{})
-		require.NoError(t, err)
-	}
-
-	require.NoError(t, client.close())
-	exists, err := client.core.BucketExists(t.Context(), client.versionedBucket())
-	require.NoError(t, err)
-	require.False(t, exists)
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"path"
 	"strconv"
 	"strings"
@@ -20,17 +21,34 @@ import (
 // lagClients is how many clients send PUTs while the lag of the journal is measured.
 const lagClients = 4
 
+func measureJournal(ctx context.Context, o options, dir string, w io.Writer) error {
+	o.maintain = true
+	return withTargets(ctx, o, dir, o.targets, func(progress *progress, targets []*target) error {
+		s := storeRun{target: targets[0], progress: progress}
+		if s.admin == nil {
+			return fmt.Errorf("-recover: %s has no journal", s.name)
+		}
+
+		err := s.recoverMany(ctx, o.recover)
+		progress.done()
+		printTo(w, "**%s** (%s)\n\n", s.name, s.about)
+		s.figures.write(w) // a long run prints what it has, even if it fails
+		return err
+	})
+}
+
 // recoverMany measures the journal of a store with n documents, and then the recovery of that store.
-func (s *scale) recoverMany(ctx context.Context, n int) error {
-	if s.admin == nil {
-		return fmt.Errorf("-recover: %s has no journal", s.name)
+func (s *storeRun) recoverMany(ctx context.Context, n int) error {
+	if err := s.awaitFirstScan(ctx); err != nil {
+		return err
 	}
+
 	s.figures.add("documents", strconv.Itoa(n))
 	// A checkpoint begins whenever the store has doubled. So the last steps meet one, unless it is over too quickly.
 	const steps, lastSteps = 20, 12
 	for step, measured := 1, false; step <= steps; step++ {
 		s.progress.say("filling", n*step/steps)
-		if err := addVersions(ctx, s.target, n*(step-1)/steps, n*step/steps, content); err != nil {
+		if err := addDocuments(ctx, s.target, n*(step-1)/steps, n*step/steps, writeVersion); err != nil {
 			return err
 		}
 		filled := time.Now()
@@ -51,8 +69,15 @@ func (s *scale) recoverMany(ctx context.Context, n int) error {
 	return s.measureRecovery(ctx)
 }
 
+// writeVersion writes the lines of a bulk request for the first version of the i-th object.
+func writeVersion(w io.Writer, i int) {
+	printTo(w, createLine, keyOf(i), 1)
+	printTo(w, `{"name":%q,"version":1,"size":%d,"hash":%q,"blobs":["%s:%[2]d"]}`+"\n",
+		keyOf(i), sixShards, content(i).String(), content(i).Hex())
+}
+
 // measureLag polls the report during PUTs, until ten segments have followed the checkpoint.
-func (s *scale) measureLag(ctx context.Context) (err error) {
+func (s *storeRun) measureLag(ctx context.Context) (err error) {
 	s.progress.say("watching the journal")
 	ctx, stop := context.WithCancel(ctx)
 	var clients errgroup.Group
@@ -60,7 +85,8 @@ func (s *scale) measureLag(ctx context.Context) (err error) {
 	for range lagClients {
 		clients.Go(func() error {
 			for {
-				if err := putOne(ctx, s.target); ctx.Err() != nil {
+				object := newBodies(false).make(1, sixShards)[0]
+				if err := s.client.put(ctx, "lag", object); ctx.Err() != nil {
 					return nil
 				} else if err != nil {
 					return err
@@ -86,7 +112,7 @@ func (s *scale) measureLag(ctx context.Context) (err error) {
 	return err
 }
 
-func (s *scale) measureRecovery(ctx context.Context) error {
+func (s *storeRun) measureRecovery(ctx context.Context) error {
 	var out, progress bytes.Buffer
 	cmd, began := s.admin(ctx, "recover", "--json"), time.Now()
 	cmd.Stdout, cmd.Stderr = &out, &progress

@@ -40,19 +40,19 @@ type limits struct {
 
 // cost is the time that the parts of an operation take, summed over rounds.
 type cost struct {
-	SHA256        spent `json:"sha256"`
-	Encode        spent `json:"encode"`        // in stripes
-	Exchange      spent `json:"exchange"`      // of the object with an HTTP server
-	ShardExchange spent `json:"shardExchange"` // of a quarter of the object
-	Empty         spent `json:"emptyExchange"`
-	Write         spent `json:"write"` // of six shards by each client, with fsync
+	SHA256        spent
+	Encode        spent // in stripes
+	Exchange      spent // of the object with an HTTP server
+	ShardExchange spent // of a quarter of the object
+	Empty         spent
+	Write         spent // of six shards by each client, with fsync
 }
 
 // spent is the time that some operations took: by the clock, and on all processors together.
 type spent struct {
-	Ops  int     `json:"ops"`
-	Wall float64 `json:"seconds"`
-	CPU  float64 `json:"cpuSeconds"`
+	Ops  int
+	Wall float64
+	CPU  float64
 }
 
 func (s spent) wall() float64 { return s.Wall / float64(s.Ops) }

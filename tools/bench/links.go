@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -88,10 +87,6 @@ func (l *links) shape(machines []string, congestion string) error {
 }
 
 func (l *links) issueCertificate(dir string) error {
-	dir, err := filepath.Abs(dir) // the programs of the jobs run in another directory
-	if err != nil {
-		return err
-	}
 	ca, err := certs.NewCA(dir, "ca")
 	if err != nil {
 		return err
@@ -155,9 +150,6 @@ func (l *links) place(cfg *cluster.Config) {
 	for i := range cfg.APIServices {
 		cfg.APIServices[i] = l.move(cfg.APIServices[i], first)
 		cfg.S3[i] = l.move(cfg.S3[i], first)
-	}
-	if cfg.Maintenance != "" {
-		cfg.Maintenance = l.move(cfg.Maintenance, first)
 	}
 }
 

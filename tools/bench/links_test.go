@@ -36,7 +36,7 @@ func linkOptions(t *testing.T, args ...string) options {
 
 // TestLinks fails if a request bypasses the links. A busy machine cannot make one too fast.
 func TestLinks(t *testing.T) {
-	o := linkOptions(t, "-link", "20mbit", "-volume", "4MiB", "-rounds", "1", "-maintenance")
+	o := linkOptions(t, "-link", "20mbit", "-volume", "4MiB", "-rounds", "1")
 	const burst = 256 << 10
 	const atLeast = 8 * (2*mib - burst) / 20e6
 
@@ -50,15 +50,6 @@ func TestLinks(t *testing.T) {
 			require.Greater(t, took.Seconds, atLeast, result.Transfer)
 		}
 	}
-}
-
-// TestJobsOverLinks fails if a program cannot reach the store, or does not trust its certificate.
-func TestJobsOverLinks(t *testing.T) {
-	o := linkOptions(t, "-link", "1gbit", "-jobs", "large-up,restic-up,aws-up", "-rounds", "1")
-	t.Setenv("PATH", ci.S3Clients(t)+":"+os.Getenv("PATH"))
-
-	_, r := measure(t, o)
-	require.Len(t, r.Jobs, 3)
 }
 
 // TestInterruptedLinksLeaveNothing fails if a namespace outlives the run.
@@ -109,26 +100,24 @@ func namespacesIn(pattern string) map[string]bool {
 // TestTransfers checks which PUTs are signed and which repeat a body, and that wrong bytes end the run.
 func TestTransfers(t *testing.T) {
 	s3 := newFakeS3(t)
-	o := optionsFor(t, "-rounds", "1", s3.URL)
-	require.NoError(t, withTargets(t.Context(), o, o.dir, o.targets, func(p *progress, targets []*target) error {
-		runner := &transferRunner{o: o, targets: targets, progress: p, received: make([]byte, 100)}
-		_, err := runner.run(t.Context(), 100)
-		require.NoError(t, err)
+	targets := []*target{targetAt(t, s3.Server)}
+	runner := &transferRunner{o: options{rounds: 1}, targets: targets, progress: &progress{}}
+	runner.received = make([]byte, 100)
 
-		copies := map[string]int{}
-		for _, content := range s3.objects {
-			copies[string(content)]++
-		}
-		delete(copies, "") // the bucket
-		require.Equal(t, []int{2, 2, 2, 2}, slices.Collect(maps.Values(copies)))
-		require.Equal(t, 8, s3.puts)
-		require.Equal(t, 4, s3.unsigned)
+	_, err := runner.run(t.Context(), 100)
+	require.NoError(t, err)
 
-		s3.broken = true
-		_, err = runner.run(t.Context(), 100)
-		require.ErrorContains(t, err, "differs from the original")
-		return nil
-	}))
+	copies := map[string]int{}
+	for _, content := range s3.objects {
+		copies[string(content)]++
+	}
+	require.Equal(t, []int{2, 2, 2, 2}, slices.Collect(maps.Values(copies)))
+	require.Equal(t, 8, s3.puts)
+	require.Equal(t, 4, s3.unsigned)
+
+	s3.broken = true
+	_, err = runner.run(t.Context(), 100)
+	require.ErrorContains(t, err, "differs from the original")
 }
 
 func TestTransferRow(t *testing.T) {

@@ -24,12 +24,12 @@ const readBuffer = 256 << 10
 
 // measurement is the result of one load of one cell in one round.
 type measurement struct {
-	Ops     int     `json:"ops"` // that succeeded
-	Bytes   int64   `json:"bytes"`
-	Seconds float64 `json:"seconds"`
-	CPU     float64 `json:"cpuSeconds"` // of all processes of the store
-	Peak    uint64  `json:"peakBytes"`  // resident, of all processes together
-	Errors  int     `json:"errors"`
+	Ops     int // that succeeded
+	Bytes   int64
+	Seconds float64
+	CPU     float64 // of all processes of the store
+	Peak    uint64  // resident, of all processes together
+	Errors  int
 
 	latencies *hdrhistogram.Histogram
 	firstErr  error

@@ -19,9 +19,9 @@ const nights = 2
 
 // backup is what rclone copies to a new folder in each night.
 type backup struct {
-	Name  string          `json:"name"`
-	Size  int64           `json:"size"`       // of the files of the first night, in bytes
-	Added [][nights]int64 `json:"addedBytes"` // on the drives of each target
+	Name  string
+	Size  int64           // of the files of the first night, in bytes
+	Added [][nights]int64 // on the drives of each target
 
 	files [nights]fileSet
 }
@@ -156,7 +156,7 @@ func (t *target) usedSpace(ctx context.Context) (sum int64, err error) {
 
 		ctx, cancel := context.WithTimeout(ctx, startTimeout)
 		defer cancel()
-		if _, err := (&scale{target: t}).await(ctx, isComplete); err != nil {
+		if _, err := (&storeRun{target: t}).await(ctx, isComplete); err != nil {
 			return 0, fmt.Errorf("wait for the journal: %w", err)
 		}
 	}

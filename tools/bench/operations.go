@@ -54,28 +54,13 @@ func parseOperations(list string) ([]operationCase, error) {
 	return selected, nil
 }
 
-// checkOperations returns an error unless the other options fit -operations.
-func (o options) checkOperations() error {
-	if o.idle || o.ranges || len(o.jobs)+len(o.grow)+o.list+o.withMaintenance() > 0 {
-		return errors.New("-operations takes no other measurement")
-	}
-	if o.text || o.unsigned {
-		return errors.New("-operations takes no -content or -unsigned")
-	}
-
-	if !allOverS3(withoutMinIO(o.targets)) {
-		return errors.New("-operations takes only minio, and chapters as in s3:v12, because it leaves locked objects")
-	}
-	return nil
-}
-
 // operationResult has the rounds of one case, without the warm-up. A timing is the median of the
 // calls in a turn, or zero if the target lacks the operation.
 type operationResult struct {
-	Operation string       `json:"operation"`
-	Input     string       `json:"input"`
-	Waits     bool         `json:"waitsForCaches"`
-	Rounds    roundTimings `json:"rounds"`
+	Operation string
+	Input     string
+	Waits     bool
+	Rounds    roundTimings
 }
 
 // measureOperations times one operation after the other on targets that take turns. The first

@@ -115,9 +115,9 @@ func TestSelectOperations(t *testing.T) {
 	require.Equal(t, "admin rewind", o.operations[1].name)
 
 	for want, args := range map[string][]string{
-		"no operation begins with": {"-operations", "Rename", "minio"},
-		"leaves locked objects":    {"-operations", "all", "http://localhost:9000"},
-		"no other measurement":     {"-operations", "all", "-jobs", "all", "minio"},
+		"no operation begins with":  {"-operations", "Rename", "minio"},
+		"chapters over S3":          {"-operations", "all", "v12"},
+		"one measurement at a time": {"-operations", "all", "-jobs", "all", "minio"},
 	} {
 		_, err := parse(args)
 		require.ErrorContains(t, err, want)

@@ -12,7 +12,8 @@ import (
 	"gostore/tools/cluster"
 )
 
-// peer is another store to compare with: its program, its ports, and a group for its processes.
+// peer is a store that is one program, MinIO or "gostore server": that program, its ports, and a
+// group for its processes.
 type peer struct {
 	program string
 	ports   *cluster.Ports

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -16,39 +14,37 @@ import (
 
 const mib = 1 << 20
 
-// report has all results. It is printed as Markdown, and written as JSON with -json.
+// report has all results. It is printed as Markdown.
 type report struct {
-	Command string      `json:"command"`
-	Machine string      `json:"machine"`
-	Time    time.Time   `json:"time"`
-	Targets []*measured `json:"targets"`
-	Ratios  []ratio     `json:"ratios,omitempty"`
-	Growth  []growth    `json:"growth,omitempty"`
+	Command string
+	Machine string
+	Time    time.Time
+	Targets []*measured
+	Ratios  []ratio
 
-	Programs map[string]string `json:"programs,omitempty"` // versions of those that ran the jobs
-	Jobs     []*jobResult      `json:"jobs,omitempty"`
-	Ranges   []*rangeResult    `json:"ranges,omitempty"`
+	Programs map[string]string // versions of those that ran the jobs
+	Jobs     []*jobResult
 
-	Transfers  []*transferResult `json:"transfers,omitempty"`
-	Backups    []*backup         `json:"backups,omitempty"`
-	Operations []operationResult `json:"operations,omitempty"`
+	Transfers  []*transferResult
+	Backups    []*backup
+	Operations []operationResult
 }
 
 // measured has the results of one target.
 type measured struct {
-	Name    string            `json:"name"`
-	About   string            `json:"about"`
-	Peaks   map[string]uint64 `json:"peakBytes"` // resident, of each process
-	Peak    uint64            `json:"peakBytesOfAll"`
-	Results []*result         `json:"results"`
-	Limits  []*limit          `json:"limits"` // of the machine during the run
+	Name    string
+	About   string
+	Peaks   map[string]uint64 // resident, of each process
+	Peak    uint64
+	Results []*result
+	Limits  []*limit // of the machine during the run
 }
 
 // limit is what the machine itself can do in one cell.
 type limit struct {
 	cell
 	cost
-	Bounds map[load]float64 `json:"bounds"` // operations per second
+	Bounds map[load]float64 // operations per second
 }
 
 func newReport(args []string) *report {
@@ -67,14 +63,6 @@ func describeMachine() string {
 		processors += " (" + infos[0].ModelName + ")"
 	}
 	return fmt.Sprintf("%s, %s/%s, %s", processors, runtime.GOOS, runtime.GOARCH, runtime.Version())
-}
-
-func (r *report) save(file string) error {
-	content, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(file, append(content, '\n'), 0o644)
 }
 
 // writeHead prints the command and the machine that the figures are from.
@@ -165,32 +153,4 @@ func (l *limit) row() []string {
 		rate(l.Exchange.wall()), number(l.Empty.wall() * 1e3),
 		rate(l.Write.wall() / float64(l.Clients)), number(l.Write.wall() * 1e3),
 	}
-}
-
-// writeSideBySide prints the throughput of several targets that were measured one after the other.
-func (r *report) writeSideBySide(w io.Writer) {
-	printTo(w, "**Operations a second**, one target after the other\n\n")
-	var t table
-	head := []string{"load"}
-	for _, m := range r.Targets {
-		head = append(head, m.Name)
-	}
-	t.add(head...)
-	for _, first := range r.Targets[len(r.Targets)-1].Results { // the last chapter supports the most loads
-		row := []string{first.title()}
-		for _, m := range r.Targets {
-			row = append(row, m.throughput(first))
-		}
-		t.add(row...)
-	}
-	t.write(w)
-}
-
-func (m *measured) throughput(like *result) string {
-	for _, r := range m.Results {
-		if r.cell == like.cell && r.Load == like.Load {
-			return number(r.total().opsPerSecond())
-		}
-	}
-	return "–"
 }

@@ -8,9 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
+	"io/fs"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,7 +24,6 @@ import (
 )
 
 const (
-	sixShards   = 16 << 10 // an object of this size has a shard on every data service
 	getInterval = 100 * time.Millisecond
 	maxPhase    = 2000 * getInterval // enough GETs for a p99
 )
@@ -39,6 +37,7 @@ type restore struct {
 }
 
 func measureRestore(ctx context.Context, o options, dir string, w io.Writer) error {
+	o.maintain = true
 	return withTargets(ctx, o, dir, o.targets, func(progress *progress, targets []*target) error {
 		r := restore{target: targets[0], objects: o.restore, progress: progress}
 		if r.maintenance == nil {
@@ -63,7 +62,7 @@ func (r *restore) run(ctx context.Context, dir string) error {
 	if err := r.phase(ctx, "healthy, before", r.wait); err != nil {
 		return err
 	}
-	old := filepath.Join(dir, "first-disk")
+	old := filepath.Join(dir, "old-disk")
 	if err := replaceDisk(ctx, r.data[0], old); err != nil {
 		return err
 	}
@@ -73,26 +72,7 @@ func (r *restore) run(ctx context.Context, dir string) error {
 	if err := errors.Join(r.countRepairs(ctx), r.verify(old)); err != nil {
 		return err
 	}
-	if err := r.phase(ctx, "healthy, after", r.wait); err != nil {
-		return err
-	}
-	// This phase comes last, so that the repairs by its GETs do not shorten the restore.
-	old = filepath.Join(dir, "second-disk")
-	if err := errors.Join(r.maintenance.Stop(), replaceDisk(ctx, r.data[0], old), settle(ctx)); err != nil {
-		return err
-	}
-	return r.phase(ctx, "empty disk, no maintenance", r.wait)
-}
-
-// fillStore stores n objects, with many clients so that they share the waits for the disk.
-func fillStore(ctx context.Context, t *target, n int) error {
-	m := drive(ctx, 4*fillers, n, func(ctx context.Context, i int, _ []byte) (int64, error) {
-		return putOp(ctx, t.client, keyOf(i), newBodies(false).make(1, sixShards)[0])
-	})
-	if err := errors.Join(m.firstErr, settle(ctx)); err != nil {
-		return fmt.Errorf("fill %s: %w", t.name, err)
-	}
-	return nil
+	return r.phase(ctx, "healthy, after", r.wait)
 }
 
 // replaceDisk moves the files of a data service to old, and restarts it. Deleting them would slow down the file system.
@@ -137,7 +117,7 @@ func (r *restore) phase(ctx context.Context, name string, wait func(context.Cont
 	}
 }
 
-// wait lets a phase read at most a tenth of the objects, so that few GETs find one that an earlier GET has repaired.
+// wait lets a phase read at most a tenth of the objects.
 func (r *restore) wait(ctx context.Context) error {
 	return sleep(ctx, min(maxPhase, time.Duration(r.objects)*getInterval/10))
 }
@@ -190,7 +170,7 @@ func (r *restore) countRepairs(ctx context.Context) error {
 
 // verify checks that the new disk has every shard of the old one, byte for byte.
 func (r *restore) verify(old string) error {
-	shards, err := shardsIn(filepath.Join(old, "objects"), math.MaxInt)
+	shards, err := shardsIn(filepath.Join(old, "objects"))
 	if err != nil {
 		return err
 	}
@@ -208,17 +188,13 @@ func (r *restore) verify(old string) error {
 	return nil
 }
 
-func fetchPage(ctx context.Context, url string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, opTimeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, err
-	}
-	answer, err := (&storeClient{http: http.DefaultClient}).do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close() // ignore the error: ReadAll reads the whole body
-	return io.ReadAll(answer.Body)
+// shardsIn returns the paths of all files below a directory, relative to it.
+func shardsIn(objects string) (paths []string, err error) {
+	err = fs.WalkDir(os.DirFS(objects), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			paths = append(paths, path)
+		}
+		return err
+	})
+	return paths, err
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -20,17 +21,16 @@ const getsPerPut = 3
 
 // result has the rounds of one load of one cell on one target, without the warm-up.
 type result struct {
-	Load load `json:"load"`
+	Load load
 	cell
-	Rounds []measurement `json:"rounds"`
-	Millis quantiles     `json:"milliseconds"` // over all rounds
-	Error  string        `json:"error,omitempty"`
+	Rounds []measurement
+	Millis quantiles // over all rounds
 
 	latencies *hdrhistogram.Histogram
 }
 
 type quantiles struct {
-	P50, P90, P99, Max float64
+	P50, P90, P99 float64
 }
 
 // bench runs rounds over targets that all run at the same time.
@@ -44,6 +44,34 @@ type bench struct {
 	run      string               // prefix of the keys of this run
 	digests  map[cell][]hash.Hash // of the objects of the warm-up
 	results  [][]*result          // of the targets
+}
+
+// measureLoads runs the loads on one target, or on two that take turns.
+func (r *report) measureLoads(ctx context.Context, o options, dir string, w io.Writer) error {
+	return withTargets(ctx, o, dir, o.targets, func(progress *progress, targets []*target) error {
+		limits, err := newLimits(dir)
+		if err != nil {
+			return err
+		}
+		defer limits.close()
+
+		b := newBench(o, targets, limits, progress)
+		if err := b.measure(ctx); err != nil {
+			return err
+		}
+		progress.done()
+
+		r.Targets = b.report()
+		r.Targets[0].writeLimits(w, o.loads)
+		for _, m := range r.Targets {
+			m.write(w)
+		}
+		if o.compare {
+			r.Ratios = compare(r.Targets[0], r.Targets[1])
+			r.writeRatios(w)
+		}
+		return nil
+	})
 }
 
 func newBench(o options, targets []*target, limits *limits, progress *progress) *bench {
@@ -254,11 +282,8 @@ func (b *bench) resultOf(at int, c cell, l load) *result {
 func (r *result) add(m measurement) {
 	r.Rounds = append(r.Rounds, m)
 	r.latencies.Merge(m.latencies)
-	if r.Error == "" && m.firstErr != nil {
-		r.Error = m.firstErr.Error()
-	}
 	millis := func(quantile float64) float64 { return float64(r.latencies.ValueAtQuantile(quantile)) / 1e3 }
-	r.Millis = quantiles{millis(50), millis(90), millis(99), millis(100)}
+	r.Millis = quantiles{millis(50), millis(90), millis(99)}
 }
 
 // total returns the sum of all rounds.

@@ -4,21 +4,19 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"io"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// cleanupTimeout bounds the removal of a run's objects from a bucket.
-const cleanupTimeout = 5 * time.Minute
+// pageKeys is how many keys a listing returns at most.
+const pageKeys = 1000
 
-// s3Client accesses an S3 endpoint. It uses its own bucket, which close removes.
+// s3Client accesses an S3 endpoint. It uses its own bucket.
 type s3Client struct {
 	core     *minio.Core
 	bucket   string
@@ -30,7 +28,7 @@ func newS3Client(ctx context.Context, endpoint *url.URL, keys *credentials.Crede
 	if err != nil {
 		return nil, err
 	}
-	c := &s3Client{core, "bench-" + strings.ToLower(rand.Text()), o.unsigned}
+	c := &s3Client{core: core, bucket: "bench-" + strings.ToLower(rand.Text())}
 	if err := core.MakeBucket(ctx, c.bucket, minio.MakeBucketOptions{}); err != nil {
 		return nil, fmt.Errorf("make a bucket on %s: %w", endpoint, err)
 	}
@@ -79,15 +77,6 @@ func (c *s3Client) get(ctx context.Context, key string) (io.ReadCloser, error) {
 	return object, err
 }
 
-// page lists as many keys as S3 returns at once, from the first one after a key.
-func (c *s3Client) page(after string) error {
-	found, err := c.core.ListObjectsV2(c.bucket, "", after, "", "", pageKeys)
-	if err == nil && len(found.Contents) != pageKeys {
-		err = fmt.Errorf("%d keys instead of %d", len(found.Contents), pageKeys)
-	}
-	return err
-}
-
 // versionedBucket returns the name of a second bucket, which exists only while a job needs it.
 func (c *s3Client) versionedBucket() string { return c.bucket + "-versions" }
 
@@ -106,28 +95,4 @@ func (c *s3Client) removeVersionedBucket(ctx context.Context) error {
 		return fmt.Errorf("remove the bucket for versions: %w", err)
 	}
 	return nil
-}
-
-func (c *s3Client) close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
-	defer cancel()
-
-	objectsErr := c.purge(ctx, c.bucket, minio.ListObjectsOptions{Recursive: true})
-
-	hasVersions, versionsErr := c.core.BucketExists(ctx, c.versionedBucket()) // if a job has failed
-	if hasVersions {
-		versionsErr = c.purge(ctx, c.versionedBucket(), minio.ListObjectsOptions{Recursive: true, WithVersions: true})
-	}
-	return errors.Join(objectsErr, versionsErr)
-}
-
-// purge removes what a listing of a bucket shows, and then the bucket.
-func (c *s3Client) purge(ctx context.Context, bucket string, listing minio.ListObjectsOptions) error {
-	objects := c.core.Client.ListObjects(ctx, bucket, listing)
-
-	var errs []error
-	for failed := range c.core.RemoveObjects(ctx, bucket, objects, minio.RemoveObjectsOptions{}) {
-		errs = append(errs, failed.Err)
-	}
-	return errors.Join(append(errs, c.core.RemoveBucket(ctx, bucket))...)
 }

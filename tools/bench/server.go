@@ -17,10 +17,7 @@ import (
 // serverPrefix comes before the directory of a chapter that runs as "gostore server".
 const serverPrefix = "server:"
 
-func isServer(name string) bool {
-	_, chapter := settingsOf(name)
-	return strings.HasPrefix(chapter, serverPrefix)
-}
+func isServer(name string) bool { return strings.HasPrefix(name, serverPrefix) }
 
 // oneProcess is a running "gostore server".
 type oneProcess struct {
@@ -31,8 +28,7 @@ type oneProcess struct {
 
 // startServer is like startChapter, for a chapter in one process.
 func startServer(ctx context.Context, name, dir string, o options) (*target, error) {
-	settings, chapter := settingsOf(name)
-	chapter, err := filepath.Abs(strings.TrimPrefix(chapter, serverPrefix))
+	chapter, err := filepath.Abs(strings.TrimPrefix(name, serverPrefix))
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +42,7 @@ func startServer(ctx context.Context, name, dir string, o options) (*target, err
 		return nil, err
 	}
 
-	t, err := runServer(ctx, p, dir, settings, o)
+	t, err := runServer(ctx, p, dir, o)
 	if err != nil {
 		return nil, errors.Join(err, p.stop())
 	}
@@ -55,7 +51,7 @@ func startServer(ctx context.Context, name, dir string, o options) (*target, err
 	return t, nil
 }
 
-func runServer(ctx context.Context, p *peer, dir string, settings []string, o options) (*target, error) {
+func runServer(ctx context.Context, p *peer, dir string, o options) (*target, error) {
 	addresses, err := p.ports.Take(2)
 	if err != nil {
 		return nil, err
@@ -64,7 +60,7 @@ func runServer(ctx context.Context, p *peer, dir string, settings []string, o op
 
 	const key = "bench"
 	secret := rand.Text()
-	settings = append(settings, "S3_ADDRESS="+s3Address, "S3_ROOT_KEY="+key, "S3_ROOT_SECRET="+secret)
+	settings := []string{"S3_ADDRESS=" + s3Address, "S3_ROOT_KEY=" + key, "S3_ROOT_SECRET=" + secret}
 	if o.profile != "" {
 		settings = append(settings, "DEBUG_ADDRESS="+debugAddress)
 	}

@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"gostore/common/service"
-	"gostore/tools/cluster"
 )
 
 // indexSocket is the name under which "gostore server" has its Elasticsearch.
@@ -30,7 +29,7 @@ const indexSocket = "10"
 // sizeRun measures a store in one process, with more and more small objects. They are spread evenly
 // over pageKeys folders. Only 256 blobs are real: the others are hard links to their shards.
 type sizeRun struct {
-	scale
+	storeRun
 	bucket  *s3Client
 	rounds  int
 	objects int          // so far
@@ -39,7 +38,7 @@ type sizeRun struct {
 
 func measureSizes(ctx context.Context, o options, dir string, w io.Writer) error {
 	return withTargets(ctx, o, dir, o.targets, func(progress *progress, targets []*target) error {
-		r := &sizeRun{scale: scale{target: targets[0], progress: progress}, rounds: o.rounds}
+		r := &sizeRun{storeRun: storeRun{target: targets[0], progress: progress}, rounds: o.rounds}
 		r.bucket = r.client.(*s3Client)
 
 		index := r.proxyToIndex()
@@ -66,7 +65,7 @@ func (r *sizeRun) run(ctx context.Context, sizes []int) error {
 	if err := r.awaitStatus(ctx, func(report maintenanceReport) bool { return report.Scans > 0 }); err != nil {
 		return err
 	}
-	if err := r.seed(ctx, partitions); err != nil {
+	if err := r.seed(ctx); err != nil {
 		return err
 	}
 
@@ -90,7 +89,7 @@ func (r *sizeRun) fill(ctx context.Context, size int) error {
 		return err
 	}
 	for _, drive := range r.drives {
-		if err := r.linkSeeds(ctx, &cluster.Process{Root: drive}, r.objects, size); err != nil {
+		if err := r.linkSeeds(ctx, drive, r.objects, size); err != nil {
 			return err
 		}
 	}
@@ -137,7 +136,7 @@ func (r *sizeRun) measure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	idleMemory(ctx, r.server.Process) // waits for the collector
+	r.awaitIdle(ctx) // the collector may still run
 
 	page, err := r.timeListings("", func() string { return nameInFolder(rand.IntN(pageKeys / 2)) })
 	if err != nil {
@@ -193,6 +192,19 @@ func (r *sizeRun) awaitStatus(ctx context.Context, done func(maintenanceReport) 
 		}
 		if err := sleep(ctx, 2*time.Second); err != nil {
 			return err
+		}
+	}
+}
+
+// awaitIdle waits until the server has ended its work in the background.
+func (r *sizeRun) awaitIdle(ctx context.Context) {
+	const maxIdle = 0.05 // seconds of CPU time, in two seconds
+
+	for {
+		before := cpuSeconds(r.processes)
+		err := sleep(ctx, 2*time.Second)
+		if err != nil || cpuSeconds(r.processes)-before < maxIdle {
+			return
 		}
 	}
 }

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
-	"strings"
+	"os"
+	"path/filepath"
 	"time"
-
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"gostore/tools/cluster"
 )
@@ -51,54 +49,50 @@ type target struct {
 	admin func(ctx context.Context, args ...string) *cluster.Cmd // nil without a journal
 }
 
-// openTarget starts a store or connects to a running one. name is one of those in the
-// documentation of this command. A started store keeps its data in dir. The caller closes the target.
+// withTargets starts targets, calls do, and stops them.
+func withTargets(ctx context.Context, o options, dir string, names []string,
+	do func(*progress, []*target) error) (err error) {
+	progress := newProgress()
+	defer progress.done()
+	var targets []*target
+	defer func() {
+		progress.say("stopping")
+		for _, t := range targets {
+			if stopErr := t.stop(); stopErr != nil {
+				err = errors.Join(err, fmt.Errorf("stop %s: %w", t.name, stopErr))
+			}
+		}
+	}()
+	for _, name := range names {
+		progress.say("starting", name)
+		own, err := os.MkdirTemp(dir, filepath.Base(name)+"-")
+		if err != nil {
+			return err
+		}
+		t, err := openTarget(ctx, name, own, o)
+		if err != nil {
+			return err
+		}
+		targets = append(targets, t)
+	}
+	return do(progress, targets)
+}
+
+// openTarget starts a store, which keeps its data in dir. name is one of those in the documentation
+// of this command. The caller stops the target, and removes dir.
 func openTarget(ctx context.Context, name, dir string, o options) (*target, error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	switch {
-	case strings.Contains(name, "://"):
-		return openEndpoint(ctx, name, o)
 	case name == "minio" || name == minioOnSix || name == minioOnOne:
 		return startMinIO(ctx, name, dir, o)
 	case isServer(name):
 		return startServer(ctx, name, dir, o)
-	case name == "seaweedfs":
-		return startSeaweedFS(ctx, dir, o)
 	case name == "servers":
 		return startServers(ctx, dir)
 	default:
 		return startChapter(ctx, name, dir, o)
 	}
-}
-
-// openEndpoint takes keys from the environment, where they are less visible than in arguments.
-func openEndpoint(ctx context.Context, name string, o options) (*target, error) {
-	endpoint, err := url.Parse(name)
-	if err != nil {
-		return nil, err
-	}
-	client, err := newS3Client(ctx, endpoint, credentials.NewEnvAWS(), o)
-	if err != nil {
-		return nil, err
-	}
-	return &target{name: endpoint.Host, about: "an S3 endpoint", client: client,
-		processes: listeners("server", endpoint.Host)}, nil
-}
-
-// close stops the store that openTarget started, or removes what was put into a running one. The
-// caller removes dir.
-func (t *target) close() error {
-	var errs []error
-	if t.stop == nil { // the data of a started store is removed with its directory
-		errs = append(errs, t.client.close())
-	} else {
-		errs = append(errs, t.stop())
-	}
-	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("%s: %w", t.name, err)
-	}
-	return nil
 }
 
 // stopSome stops the services that degraded reads do not need.

@@ -8,15 +8,10 @@ import (
 
 // timing is the result of one turn, in seconds. No CPU time includes Java's compiler.
 type timing struct {
-	Seconds    float64 `json:"seconds"`
-	CPU        float64 `json:"cpuSeconds"`                 // of all visible processes of the store
-	ServersCPU float64 `json:"serversCpuSeconds"`          // the share of RabbitMQ and Elasticsearch in CPU
-	ClientCPU  float64 `json:"clientCpuSeconds,omitempty"` // only for jobs
-}
-
-func (t timing) dividedBy(operations int) timing {
-	n := float64(operations)
-	return timing{Seconds: t.Seconds / n, CPU: t.CPU / n, ServersCPU: t.ServersCPU / n, ClientCPU: t.ClientCPU / n}
+	Seconds    float64
+	CPU        float64 // of all visible processes of the store
+	ServersCPU float64 // the share of RabbitMQ and Elasticsearch in CPU
+	ClientCPU  float64 // only for jobs
 }
 
 // stopwatch measures the time of a turn, and the CPU time that the target uses during it.

@@ -29,14 +29,20 @@ func transfers() []transfer {
 
 // transferResult has the rounds of one transfer, without the warm-up.
 type transferResult struct {
-	Transfer string       `json:"transfer"`
-	Size     int64        `json:"size"` // in bytes
-	Rounds   roundTimings `json:"rounds"`
+	Transfer string
+	Size     int64 // in bytes
+	Rounds   roundTimings
 }
 
 // measureTransfers times single requests over the links, on targets that take turns. The first
 // failure ends the run, without any figures.
-func (r *report) measureTransfers(ctx context.Context, o options, dir string, w io.Writer) error {
+func (r *report) measureTransfers(ctx context.Context, o options, dir string, w io.Writer) (err error) {
+	o.links, err = newLinks(o.link, o.congestion, dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, o.links.close()) }()
+
 	return withTargets(ctx, o, dir, o.targets, func(progress *progress, targets []*target) error {
 		size := max(1, o.volume/2) // a round has two bodies
 		runner := &transferRunner{o: o, targets: targets, progress: progress, received: make([]byte, size)}
@@ -68,7 +74,7 @@ func (r *transferRunner) run(ctx context.Context, size int64) ([]*transferResult
 		results = append(results, &transferResult{Transfer: t.name, Size: size})
 	}
 
-	bodies := newBodies(r.o.text)
+	bodies := newBodies(false)
 	for round := range r.o.rounds + 1 {
 		made := bodies.make(2, size)
 		bySigned := map[bool]body{false: made[0], true: made[1]}
