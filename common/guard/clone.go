@@ -157,5 +157,6 @@ func (d *detector) checkNoClones() error {
 		return nil
 	}
 	return fmt.Errorf("STORE_ROOT has the same ID as that of %s, so one is a copy: start the copy with its own "+
-		"RABBITMQ_PREFIX, or stop the old data service if the disk has moved; see docs/operations.md", d.clones[0])
+		"RABBITMQ_PREFIX, or stop the old data service if the disk has moved; "+
+		`see "A copy of a disk" in docs/operations.md`, d.clones[0])
 }

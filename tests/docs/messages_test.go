@@ -51,7 +51,6 @@ func TestDeployNamesPages(t *testing.T) {
 // checkSections checks each `"Section" in docs/page.md` in a text from file, and returns how many there are.
 func checkSections(t *testing.T, file, text string) int {
 	t.Helper()
-	text = strings.ReplaceAll(text, `" in the manual`, `" in docs/operations.md`)
 	matches := regexp.MustCompile(`"([A-Za-z][^"]*)"\s+in\s+([\w/-]+\.md)`).FindAllStringSubmatch(text, -1)
 
 	for _, match := range matches {

@@ -64,7 +64,7 @@ func (s *Store) AddLongestList(t *testing.T, name string, piece []byte) {
 }
 
 // longestList lets clients read from an object with MaxPieces pieces at the same time. The API service must stay
-// within the memory that docs/api.md promises.
+// within the memory that docs/reference/05-redundancy.md promises.
 func longestList(t *testing.T, s *Store) {
 	s = s.Another(t, func(*cluster.Config) {})
 	name, piece := NewName(), NewBody(2*Stripe)

@@ -1,5 +1,6 @@
-// Package shardfile verifies the shard files of chapters 5 to 12, as docs/format.md describes them. It cannot use their
-// package rs, because the chapters depend on this module.
+// Package shardfile verifies the shard files of chapters 5 to 12, as docs/format.md and the
+// references of chapters 5 and 7 describe them. It cannot use their package rs, because the
+// chapters depend on this module.
 //
 // It looks at one file alone. So it does not check the table's checksums of whole stripes, which need four shards.
 package shardfile

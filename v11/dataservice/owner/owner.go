@@ -47,7 +47,7 @@ func (g *Guard) checkDisk(ctx context.Context, dir *files.Dir) error {
 	}
 
 	if g.isReservedForOther(owner) {
-		return fmt.Errorf("STORE_ID=%.250q, but STORE_ROOT belongs to store %q: see docs/operations.md",
+		return fmt.Errorf(`STORE_ID=%.250q, but STORE_ROOT belongs to store %q: see "Two stores" in docs/operations.md`,
 			g.reservedFor, owner)
 	}
 	return nil

@@ -73,7 +73,7 @@ func rewordings() [][2]string {
 		{`^127\.0\.0\.1:([1-6]) (is down|is full|cannot read|keeps restarting|has not)`, "disks/$1 $2"},
 		{`^API service \S+ (is not ready|keeps answering|has just failed)`, "the API service $1"},
 		{`write of API service \S+ has failed`, "write has failed"},
-		{`, but is not dead: see "[^"]*" in the manual`, ": check its permissions, and the kernel's log"},
+		{`, but is not dead: see "[^"]*" in docs/operations.md`, ": check its permissions, and the kernel's log"},
 		{`^empty disks need STORE_ID to join: .*`, "an empty directory in disks/ has not joined the store"},
 		{`^empty disks are waiting: .*`, "an empty directory in disks/ has not joined the store"},
 		{` A disk that has left the store may have more\.`, ""},

@@ -49,7 +49,7 @@ func checkDisks(r status.Report) status.Check {
 			c.fail("%s is full or read-only", address)
 		}
 		if service.State != "down" && len(service.Unreadable) > 0 {
-			c.fail(`%s cannot read %s, but is not dead: see "A directory cannot be read" in the manual`,
+			c.fail(`%s cannot read %s, but is not dead: see "A directory cannot be read" in docs/operations.md`,
 				address, describePartitions(service.Unreadable))
 		}
 		if keepsCrashing(r.Restarts[address], r.Time) {

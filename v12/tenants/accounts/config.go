@@ -51,7 +51,7 @@ func CommandConfig(env *service.Env, keys trust.Keys) Config {
 func refuseAccountsFile(env *service.Env) {
 	if env.Optional("S3_ACCOUNTS", "refused: use ACCOUNTS_KEY") != "" {
 		env.Invalidf("S3_ACCOUNTS is not supported, because accounts are kept in the store: " +
-			"replace it with ACCOUNTS_KEY, and see docs/reference/12-s3-and-accounts.md")
+			"replace it with ACCOUNTS_KEY, and see docs/settings.md")
 	}
 }
 
