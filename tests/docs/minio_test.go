@@ -1,29 +1,23 @@
 package docs
 
 import (
-	"bytes"
-	"compress/gzip"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
-	"io"
-	"maps"
+	"encoding/base64"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gostore/tests/suite"
 	"gostore/tools/certs"
 	"gostore/tools/ci"
 	"gostore/tools/cluster"
@@ -35,148 +29,163 @@ import (
 const (
 	fromMinIO = "docs/minio.md"
 
-	keepingKeys   = "Keep the access keys"
-	copyingBucket = "Copy a bucket"
-	switchingOver = "Verify and switch"
+	connectingStores = "Connect to both stores"
+	copyingBuckets   = "Copy the buckets"
+	copyingChanges   = "Copy the last changes"
+	comparingStores  = "Compare"
+	findingUnlisted  = "Objects that MinIO does not list"
+	copyingSettings  = "Copy the settings"
+	keepingKeys      = "Keep the access keys"
+	switchingClients = "Switch the clients"
+	comparingScript  = "The script"
 )
 
-// The bucket on the page, and the key of its application. That is also the root key of the old
-// store, because only MinIO's own client can add users.
+// Packages of conda-forge. The page names this release of mc.
 const (
-	movedBucket = "photos"
-	movedKey    = "app"
-	movedSecret = `+fG/y$C9"5H'W\d=`
+	minioClient = "minio-client=2025.08.13.08.35.41"
+	minioServer = "minio-server=2025.01.20.14.49.07"
 )
 
-// TestComingFromMinIO runs the commands of docs/minio.md. If it fails, a reader who follows the
-// page loses a key, bytes or headers, or is told that a damaged copy is equal. A second go-store
-// plays MinIO, unless MINIO_PROGRAM names the real one.
+// Every key that the test makes has this secret, which a shell must not interpret.
+const movedSecret = `+fG/y$C9"5H'W\d=`
+
+// TestComingFromMinIO types docs/minio.md, with the real MinIO and mc. If it fails, a reader who
+// follows the page loses more than it says, publishes a private file, or is told that a damaged copy
+// is equal. MINIO_PROGRAM may name another release of MinIO.
 func TestComingFromMinIO(t *testing.T) {
 	ci.Only(t)
-	m := newMigration(t)
-	m.fill(t)
+	watch(t, "v12", "common")
+	tools := installMinIO(t)
 
-	t.Log("the key, and the first copy")
-	m.do(t, keepingKeys, 0)
-	m.do(t, copyingBucket, 0)
-	m.awaitMover(t, true)
-	m.do(t, copyingBucket, 1)
+	t.Run("server", func(t *testing.T) {
+		m := newMigration(t, tools, startOneProcess(t))
+		m.copyAndCompare(t)
+		m.requireDamageNoticed(t)
+		m.finish(t)
+	})
+	t.Run("cluster", func(t *testing.T) {
+		m := newMigration(t, tools, startWithTLS(t))
+		m.copyAndCompare(t)
+		m.finish(t)
+	})
+	t.Run("shortcut", func(t *testing.T) {
+		m := newMigration(t, tools, startOneProcess(t))
+		m.try(t, "mc mirror -a --skip-errors old new")
+		assert.Equal(t, http.StatusOK, m.anonymousGet(t, "site/private"), "the page warns of a leak that is gone")
+	})
+}
+
+// copyAndCompare follows the page until it says "equal".
+func (m *migration) copyAndCompare(t *testing.T) {
+	const ended = "the retention must end in the future"
+
+	m.paste(t, copyingBuckets, 0)
+	m.paste(t, copyingBuckets, 1, ended)
+	m.keepWriting(t)
+	m.paste(t, copyingChanges, 0, ended)
+
+	script := strings.Join(m.block(t, comparingScript, 0).Lines, "\n")
+	require.NoError(t, os.WriteFile(filepath.Join(m.home, "compare.py"), []byte(script), 0o600))
+	m.requireNoticed(t, "other headers, tags or lock: photos/retagged", "missing: vault/ended")
+
+	m.paste(t, copyingChanges, 1)
+	m.copyByName(t, "photos/retagged")
+	m.do(t, comparingStores, 0)
 	m.requireCopied(t)
 	m.requireLosses(t)
+}
 
-	t.Log("the clients go on writing, until the last copy")
-	m.put(t, "late", []byte("new"), minio.PutObjectOptions{})
-	m.put(t, "versions", []byte("third"), minio.PutObjectOptions{})
-	require.NoError(t, m.from.RemoveObject(t.Context(), movedBucket, "empty", minio.RemoveObjectOptions{}))
-	delete(m.objects, "empty")
+// finish follows the rest of the page.
+func (m *migration) finish(t *testing.T) {
+	m.do(t, findingUnlisted, 0)
+	m.copyByName(t, unlistedPath)
+	m.objects[unlistedPath] = []byte(unlistedPath)
+	m.requireNoticed(t, "extra: "+unlistedPath)
 
-	m.do(t, switchingOver, 0)
-	m.do(t, switchingOver, 1)
+	m.paste(t, copyingSettings, 0, "Unable to set-json anonymous", "the element Tag is not supported")
+	m.requireSettings(t)
+
+	m.do(t, keepingKeys, 0)
+	m.do(t, switchingClients, 0)
+	m.requireSwitched(t)
 	m.requireCopied(t)
 
-	t.Log("damaged copies")
-	m.requireDamageNoticed(t)
-
-	t.Log("the switch")
-	m.do(t, switchingOver, 2)
-	m.awaitMover(t, false)
-	m.requireCopied(t)
-
-	assert.Len(t, m.typed, len(page(t, fromMinIO).Blocks("shellsession")), "a block of the page has not run")
+	blocks := page(t, fromMinIO).Blocks("shellsession", "sh", "python")
+	assert.Len(t, m.typed, len(blocks), "a block of the page has not run")
 }
 
 // migration has both stores, and the shell of their operator.
 type migration struct {
-	from, to *minio.Client // both with the application's key
-	objects  map[string][]byte
+	store    newStore
+	from, to *minio.Client     // with all rights
+	objects  map[string][]byte // what the new store must get, by bucket/key
 
+	home     string
 	terminal *console.Terminal
 	own      *strings.Replacer // puts this test's addresses and files into a command
 	typed    map[int]bool      // the blocks of the page that have run, by their first line
 }
 
-func newMigration(t *testing.T) *migration {
-	watch(t, "v12", "common")
-	rclone := ci.Rclone(t)
-	if _, err := exec.LookPath("jq"); err != nil {
-		ci.Missing(t, "jq is missing: on Debian, apt-get install jq")
-	}
+// newMigration starts and fills MinIO, and connects mc to both stores.
+func newMigration(t *testing.T, tools string, store newStore) *migration {
+	program := cmp.Or(os.Getenv("MINIO_PROGRAM"), filepath.Join(tools, "minio"))
+	drive := t.TempDir()
+	oldURL := "http://" + startMinIO(t, program, drive)
 
-	servers, err := stack.Acquire(t.Context(), stack.Request{Ways: stack.ForTests(), Log: func(l string) { t.Log(l) }})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, servers.Close(context.Background())) })
-
-	etc := t.TempDir()
-	newStore, secure := startNewStore(t, servers, etc)
-	newAddress := newStore.API[0].S3
-	oldAddress := startOldStore(t, servers)
-
+	// mc may look for updates unless both switches are off.
 	home := t.TempDir()
-	path := filepath.Dir(rclone) + ":" + os.Getenv("PATH")
-	terminal, err := console.Open(home, []string{"HOME=" + home, "PATH=" + path})
+	env := []string{"HOME=" + home, "PATH=" + tools + ":" + os.Getenv("PATH"), "MC_UPDATE=off", "MINIO_UPDATE=off"}
+	terminal, err := console.Open(home, append(env, store.env...))
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, terminal.Close()) })
 
 	m := &migration{
-		from:     applicationAt(t, oldAddress, nil),
-		to:       applicationAt(t, newAddress, secure),
+		store:    store,
+		from:     clientAt(t, oldURL, "minioadmin", nil),
+		to:       clientAt(t, store.url, "checker", store.secure),
 		objects:  map[string][]byte{},
+		home:     home,
 		terminal: terminal,
 		typed:    map[int]bool{},
 		own: strings.NewReplacer(
-			"host1:9000", newAddress,
-			"minio:9000", oldAddress,
-			"minioadmin", movedKey,
-			"/etc/gostore", etc,
-			// Otherwise the new bucket could not have locks and old versions anyway.
-			"rclone mkdir", "rclone mkdir --s3-bucket-object-lock-enabled",
+			"gostore admin $DIR", "gostore-admin",
+			"http://localhost:9000", store.url,
+			"http://minio:9000", oldURL,
+			"/mnt/data", drive,
 		),
 	}
-	m.enter(t, console.Step{Command: "gostore-admin() { " + newStore.AdminCommand() + ` "$@"; }`})
+
+	m.sh(t, "gostore-admin() { "+store.admin+` "$@"; }`)
+	m.sh(t, "gostore-admin account set --secret-stdin checker '*:admin' <<<"+cluster.Quote(movedSecret))
+	m.do(t, connectingStores, 0)
+	m.fill(t)
 	return m
 }
 
-// startNewStore starts a store with TLS, and writes the certificate of its CA into etc.
-func startNewStore(t *testing.T, servers stack.Servers, etc string) (*cluster.Cluster, *tls.Config) {
-	ca, err := certs.NewCA(etc, "ca")
-	require.NoError(t, err)
-	files, err := ca.Issue("host1", func(*x509.Certificate) {})
-	require.NoError(t, err)
-	secure, err := files.Config()
-	require.NoError(t, err)
-
-	s := startStoreWith(t, "v12", servers, func(cfg *cluster.Config, ports *cluster.Ports) {
-		serveS3(t, cfg, ports)
-		cfg.TLS = &files
-	})
-	return s.Cluster, secure
-}
-
-// startOldStore starts MinIO or the store that plays it, and returns its address.
-func startOldStore(t *testing.T, servers stack.Servers) string {
-	if program := os.Getenv("MINIO_PROGRAM"); program != "" {
-		return startMinIO(t, program)
+// installMinIO returns a directory with mc and minio. It stays in the user's cache.
+func installMinIO(t *testing.T) string {
+	for _, tool := range []string{"micromamba", "jq", "python3"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			ci.Missing(t, "%s is missing", tool)
+		}
 	}
 
-	s := startStoreWith(t, "v12", servers, func(cfg *cluster.Config, ports *cluster.Ports) {
-		serveS3(t, cfg, ports)
-		cfg.RootKey = movedKey
-		cfg.RootSecret = movedSecret
-	})
-	return s.Cluster.API[0].S3
-}
-
-func serveS3(t *testing.T, cfg *cluster.Config, ports *cluster.Ports) {
-	addresses, err := ports.Take(len(cfg.APIServices))
+	cache, err := os.UserCacheDir()
 	require.NoError(t, err)
-	cfg.S3 = addresses
+	prefix := filepath.Join(cache, "gostore", strings.ReplaceAll(minioClient+"-"+minioServer, "=", "-"))
+	tools := filepath.Join(prefix, "bin")
 
-	// A short ORPHAN_AGE would fail PUTs on a busy machine, and the page needs no maintenance.
-	cfg.Env = append(cfg.Env, "ORPHAN_AGE=1h")
-	cfg.Maintenance = ""
+	_, noClient := exec.LookPath(filepath.Join(tools, "mc"))
+	_, noServer := exec.LookPath(filepath.Join(tools, "minio"))
+	if noClient != nil || noServer != nil {
+		ci.Install(t, "micromamba", "create", "-q", "-y", "-p", prefix, "--override-channels", "-c", "conda-forge",
+			minioClient, minioServer)
+	}
+	return tools
 }
 
-func startMinIO(t *testing.T, program string) string {
+// startMinIO starts MinIO on one drive, and returns its address.
+func startMinIO(t *testing.T, program, drive string) string {
 	path, err := exec.LookPath(program)
 	require.NoError(t, err)
 	dir := t.TempDir()
@@ -195,10 +204,11 @@ func startMinIO(t *testing.T, program string) string {
 		Name:    "minio",
 		Address: addresses[0],
 		Path:    path,
-		Args:    []string{"server", "--address", addresses[0], filepath.Join(dir, "drive")},
+		Args:    []string{"server", "--address", addresses[0], drive},
 		Env: []string{
 			"HOME=" + dir,
-			"MINIO_ROOT_USER=" + movedKey, "MINIO_ROOT_PASSWORD=" + movedSecret,
+			"MINIO_ROOT_USER=minioadmin", "MINIO_ROOT_PASSWORD=" + movedSecret,
+			"MINIO_KMS_SECRET_KEY=test:" + base64.StdEncoding.EncodeToString(make([]byte, 32)),
 			"MINIO_BROWSER=off", "MINIO_UPDATE=off",
 		},
 		Health:  "/minio/health/cluster",
@@ -209,15 +219,86 @@ func startMinIO(t *testing.T, program string) string {
 	return server.Address
 }
 
-// applicationAt returns a client with the application's key. It uses plain HTTP if secure is nil.
-func applicationAt(t *testing.T, address string, secure *tls.Config) *minio.Client {
+// newStore is the go-store that gets the copy.
+type newStore struct {
+	url    string
+	secure *tls.Config // nil for plain HTTP
+	admin  string      // the operator's command
+	env    []string    // what the page tells its operator to export
+}
+
+func startOneProcess(t *testing.T) newStore {
+	ports, err := cluster.ReservePorts()
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, ports.Release()) })
+	addresses, err := ports.Take(2)
+	require.NoError(t, err)
+
+	chapter, err := filepath.Abs(filepath.Join(repository, "v12"))
+	require.NoError(t, err)
+	c, err := cluster.Start(t.Context(), cluster.Config{
+		Chapter:     chapter,
+		Dir:         t.TempDir(),
+		Server:      true,
+		APIServices: addresses[:1],
+		S3:          addresses[1:],
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		assert.NoError(t, c.Stop())
+		if t.Failed() {
+			c.WriteLogs(t.Output())
+		}
+	})
+	return newStore{url: "http://" + c.API[0].S3, admin: c.AdminCommand()}
+}
+
+// startWithTLS starts separate services, as on three machines.
+func startWithTLS(t *testing.T) newStore {
+	servers, err := stack.Acquire(t.Context(), stack.Request{Ways: stack.ForTests(), Log: func(l string) { t.Log(l) }})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, servers.Close(context.Background())) })
+
+	etc := t.TempDir()
+	ca, err := certs.NewCA(etc, "ca")
+	require.NoError(t, err)
+	files, err := ca.Issue("host1", func(*x509.Certificate) {})
+	require.NoError(t, err)
+	secure, err := files.Config()
+	require.NoError(t, err)
+
+	s := startStoreWith(t, "v12", servers, func(cfg *cluster.Config, ports *cluster.Ports) {
+		addresses, err := ports.Take(len(cfg.APIServices))
+		require.NoError(t, err)
+		cfg.S3 = addresses
+		cfg.TLS = &files
+
+		// A short ORPHAN_AGE would fail PUTs on a busy machine.
+		cfg.Env = append(cfg.Env, "ORPHAN_AGE=1h")
+	})
+	return newStore{
+		url:    "https://" + s.Cluster.API[0].S3,
+		secure: secure,
+		admin:  s.Cluster.AdminCommand(),
+		env:    []string{"SSL_CERT_FILE=" + filepath.Join(etc, "ca.pem")},
+	}
+}
+
+// clientAt returns a client that signs with key and movedSecret.
+func clientAt(t *testing.T, url, key string, secure *tls.Config) *minio.Client {
 	// Otherwise net/http would decompress the gzipped objects.
 	transport := &http.Transport{TLSClientConfig: secure, DisableCompression: true}
 	t.Cleanup(transport.CloseIdleConnections)
 
+	region := "us-east-1"
+	if key == "app" {
+		region = "eu-west-3" // the page says that clients may keep their region
+	}
+
+	_, address, _ := strings.Cut(url, "://")
 	client, err := minio.New(address, &minio.Options{
-		Creds:     credentials.NewStaticV4(movedKey, movedSecret, ""),
-		Region:    "eu-west-3", // the page says that clients may keep their region
+		Creds:     credentials.NewStaticV4(key, movedSecret, ""),
+		Region:    region,
 		Secure:    secure != nil,
 		Transport: transport,
 	})
@@ -225,198 +306,69 @@ func applicationAt(t *testing.T, address string, secure *tls.Config) *minio.Clie
 	return client
 }
 
-// fill creates the old bucket, with an object for each claim of the page.
-func (m *migration) fill(t *testing.T) {
-	require.NoError(t, m.from.MakeBucket(t.Context(), movedBucket, minio.MakeBucketOptions{ObjectLocking: true}))
-
-	m.put(t, "page.html", gzipped(t, []byte("<p>hello")), minio.PutObjectOptions{
-		ContentType:        "text/x-page", // not what rclone would guess from the name
-		ContentEncoding:    "gzip",
-		CacheControl:       "max-age=60",
-		ContentDisposition: "inline",
-		UserMetadata:       map[string]string{"Owner": "alice"},
-	})
-	m.put(t, "multipart", gzipped(t, suite.NewBody(9<<20)), minio.PutObjectOptions{
-		PartSize:        5 << 20,
-		ContentEncoding: "gzip",
-		UserMetadata:    map[string]string{"Owner": "bob"},
-	})
-
-	m.put(t, "empty", nil, minio.PutObjectOptions{})
-	for _, key := range []string{"a b+c%20&?#.txt", "照片/é.jpg", `back\slash`, "line\nbreak", "space "} {
-		m.put(t, key, []byte(key), minio.PutObjectOptions{})
-	}
-
-	nextWeek := time.Now().AddDate(0, 0, 7)
-	m.put(t, "labeled", []byte("labeled"), minio.PutObjectOptions{
-		UserTags:        map[string]string{"color": "red"},
-		Expires:         nextWeek,
-		Mode:            minio.Compliance,
-		RetainUntilDate: nextWeek,
-		LegalHold:       minio.LegalHoldEnabled,
-		SendContentMd5:  true,
-	})
-	m.put(t, "versions", []byte("first"), minio.PutObjectOptions{})
-	m.put(t, "versions", []byte("other"), minio.PutObjectOptions{})
-
-	m.put(t, "folder/", nil, minio.PutObjectOptions{})
-	delete(m.objects, "folder/")
-}
-
-func gzipped(t *testing.T, plain []byte) []byte {
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
-
-	_, err := w.Write(plain)
-	require.NoError(t, err)
-	require.NoError(t, w.Close())
-	return packed.Bytes()
-}
-
-// put stores an object in the old store, and notes that the new one must get it.
-func (m *migration) put(t *testing.T, key string, body []byte, options minio.PutObjectOptions) {
-	putPhoto(t, m.from, key, body, options)
-	m.objects[key] = body
-}
-
-func putPhoto(t *testing.T, client *minio.Client, key string, body []byte, options minio.PutObjectOptions) {
-	// With a signature for each chunk, minio-go would replace the Content-Encoding.
-	options.DisableContentSha256 = true
-
-	_, err := client.PutObject(t.Context(), movedBucket, key, bytes.NewReader(body), int64(len(body)), options)
-	require.NoError(t, err, key)
-}
-
-func getPhoto(t *testing.T, client *minio.Client, key string) ([]byte, http.Header) {
-	core := minio.Core{Client: client}
-	stream, _, header, err := core.GetObject(t.Context(), movedBucket, key, minio.GetObjectOptions{})
-	require.NoError(t, err, key)
-	defer stream.Close()
-
-	body, err := io.ReadAll(stream)
-	require.NoError(t, err, key)
-	return body, header
-}
-
-func listPhotos(t *testing.T, client *minio.Client, options minio.ListObjectsOptions) (keys []string) {
-	options.Recursive = true
-	for object := range client.ListObjects(t.Context(), movedBucket, options) {
-		require.NoError(t, object.Err)
-		keys = append(keys, object.Key)
-	}
-	return keys
-}
-
-// requireCopied compares the stores without rclone, whose mistakes could cancel each other out.
-func (m *migration) requireCopied(t *testing.T) {
+// block returns a block of a section, and notes that it has run.
+func (m *migration) block(t *testing.T, heading string, n int) Block {
 	t.Helper()
-	keys := slices.Collect(maps.Keys(m.objects))
-	require.ElementsMatch(t, keys, listPhotos(t, m.to, minio.ListObjectsOptions{}))
-
-	kept := []string{"Content-Type", "Content-Encoding", "Cache-Control", "Content-Disposition", "X-Amz-Meta-Owner"}
-	for key, want := range m.objects {
-		_, before := getPhoto(t, m.from, key)
-		got, after := getPhoto(t, m.to, key)
-
-		require.True(t, bytes.Equal(want, got), "%q has other bytes", key)
-		for _, name := range kept {
-			require.Equal(t, before.Get(name), after.Get(name), "%s of %q", name, key)
+	for _, section := range page(t, fromMinIO).Sections {
+		if section.Heading == heading && n < len(section.Blocks) {
+			m.typed[section.Blocks[n].Line] = true
+			return section.Blocks[n]
 		}
 	}
+	require.FailNow(t, "a block is missing", "%s has no block %d under %q", fromMinIO, n, heading)
+	return Block{}
 }
 
-// requireLosses checks the table of what the copy loses. If rclone learns to copy more, the page
-// should say so.
-func (m *migration) requireLosses(t *testing.T) {
-	_, before := getPhoto(t, m.from, "labeled")
-	_, after := getPhoto(t, m.to, "labeled")
-	lost := []string{"X-Amz-Tagging-Count", "Expires", "X-Amz-Object-Lock-Mode", "X-Amz-Object-Lock-Legal-Hold"}
-	for _, name := range lost {
-		assert.NotEmpty(t, before.Get(name), name)
-		assert.Empty(t, after.Get(name), name)
-	}
-	assert.NotEmpty(t, after.Get("X-Amz-Meta-Mtime"))
-
-	_, before = getPhoto(t, m.from, "multipart")
-	_, after = getPhoto(t, m.to, "multipart")
-	assert.NotEqual(t, before.Get("ETag"), after.Get("ETag"))
-
-	versions := minio.ListObjectsOptions{Prefix: "versions", WithVersions: true}
-	assert.Len(t, listPhotos(t, m.from, versions), 2)
-	assert.Len(t, listPhotos(t, m.to, versions), 1)
-
-	assert.Contains(t, listPhotos(t, m.from, minio.ListObjectsOptions{}), "folder/")
-	assert.NotContains(t, listPhotos(t, m.to, minio.ListObjectsOptions{}), "folder/")
-}
-
-// requireDamageNoticed damages the copy in several ways. The page's comparison must name the object
-// each time, and the page's advice must repair it.
-func (m *migration) requireDamageNoticed(t *testing.T) {
-	require.NoError(t, m.to.RemoveObject(t.Context(), movedBucket, "late", minio.RemoveObjectOptions{}))
-	m.noticeAndRepair(t, "late")
-
-	putPhoto(t, m.to, "versions", []byte("wrong"), minio.PutObjectOptions{}) // of the same size
-	m.noticeAndRepair(t, "versions")
-
-	putPhoto(t, m.to, "extra", []byte("extra"), minio.PutObjectOptions{})
-	m.noticeAndRepair(t, "extra")
-
-	m.enter(t, console.Step{Command: "rclone copy -q --ignore-times --include /page.html minio:photos store:photos"})
-	_, header := getPhoto(t, m.to, "page.html")
-	assert.Empty(t, header.Get("Content-Encoding"), "without --metadata")
-	assert.Empty(t, header.Get("X-Amz-Meta-Owner"), "without --metadata")
-	m.noticeAndRepair(t, "page.html")
-}
-
-func (m *migration) noticeAndRepair(t *testing.T, key string) {
+// do types a session, pastes the secret at each prompt, and compares the output with the page.
+func (m *migration) do(t *testing.T, heading string, n int) {
 	t.Helper()
-	blocks := sessionOf(t, fromMinIO, switchingOver)
-	lastCopy := blocks[0][0]
-	comparison := blocks[1][len(blocks[1])-1]
+	b := m.block(t, heading, n)
 
-	printed := m.try(t, comparison.Command)
-	require.False(t, m.terminal.Succeeded(), "the comparison overlooks the damage of %s", key)
-	require.Contains(t, printed, key)
-
-	lastCopy.Command += " --ignore-times --include /" + key
-	m.enter(t, lastCopy)
-	m.enter(t, comparison)
-}
-
-// awaitMover waits until the store accepts or refuses the temporary account. A person types more
-// slowly than the API services notice a change of the accounts.
-func (m *migration) awaitMover(t *testing.T, accepted bool) {
-	suite.Eventually(t, time.Minute, func() error {
-		printed := m.try(t, "rclone lsd store:")
-		if m.terminal.Succeeded() != accepted {
-			return fmt.Errorf("rclone lsd prints %q", printed)
-		}
-		return nil
-	})
-}
-
-// do types a block of a section, and pastes the secret at each prompt.
-func (m *migration) do(t *testing.T, heading string, block int) {
-	t.Helper()
-	steps := sessionOf(t, fromMinIO, heading)[block]
-	m.typed[steps[0].Line] = true
-
-	for _, step := range steps {
-		if strings.HasPrefix(step.Command, "read ") {
+	for _, step := range console.Steps("", b.Line, b.Lines) {
+		if strings.HasPrefix(step.Command, "read ") || strings.HasPrefix(step.Command, "mc alias set old ") {
 			step.Command += " <<<" + cluster.Quote(movedSecret)
 		}
-		m.enter(t, step)
+
+		printed := m.sh(t, step.Command)
+		require.True(t, console.Names{}.Learn(step.Want, printed, false),
+			"$ %s\nthe page says: %s\nit prints: %s", step.Command, step.Want, printed)
 	}
 }
 
-// enter runs a command, which must succeed, and compares its output with the page.
-func (m *migration) enter(t *testing.T, step console.Step) {
+// paste runs a block whose output the page does not show. The status of a loop says little, so it
+// requires that the output has exactly one error with each of these texts, and no other.
+func (m *migration) paste(t *testing.T, heading string, n int, wantErrors ...string) {
 	t.Helper()
-	printed := m.try(t, step.Command)
+	printed := m.try(t, strings.Join(m.block(t, heading, n).Lines, "\n"))
 
-	require.True(t, m.terminal.Succeeded(), "$ %s\n%s", step.Command, printed)
-	require.True(t, console.Names{}.Learn(step.Want, printed, false),
-		"$ %s\nthe page says: %s\nit prints: %s", step.Command, step.Want, printed)
+	require.Equal(t, len(wantErrors), strings.Count(strings.ToLower(printed), "error"), "%s:\n%s", heading, printed)
+	for _, want := range wantErrors {
+		require.Contains(t, printed, want)
+	}
+}
+
+// copyByName copies one object with the page's command.
+func (m *migration) copyByName(t *testing.T, path string) {
+	t.Helper()
+	command := m.block(t, comparingStores, 1).Lines[0]
+	m.sh(t, strings.ReplaceAll(command, "photos/KEY", cluster.Quote(path)))
+}
+
+// requireNoticed requires that the page's comparison fails, and prints exactly these lines.
+func (m *migration) requireNoticed(t *testing.T, lines ...string) {
+	t.Helper()
+	printed := m.try(t, sessionOf(t, fromMinIO, comparingStores)[0][0].Command)
+
+	require.ElementsMatch(t, lines, strings.Split(strings.TrimSpace(printed), "\n"), printed)
+	require.False(t, m.terminal.Succeeded(), "the comparison exits with 0")
+}
+
+// sh runs a command, which must succeed, and returns its output.
+func (m *migration) sh(t *testing.T, command string) string {
+	t.Helper()
+	printed := m.try(t, command)
+	require.True(t, m.terminal.Succeeded(), "$ %s\n%s", command, printed)
+	return printed
 }
 
 // try runs a command, and returns its output.
