@@ -32,6 +32,7 @@ func TestManual(t *testing.T) {
 	ci.Only(t)
 	skipOnDocker(t)
 	watch(t, "deploy", "v12", "common")
+	clients := ci.AWS(t)
 
 	m := boot(t)
 	m.build(t, repository)
@@ -41,6 +42,9 @@ func TestManual(t *testing.T) {
 	m.requireClosed(t)
 	m.task(t, "Follow one request", 0)
 	m.findDeletion(t)
+	m.connectAWS(t, clients)
+	m.undoDeletions(t)
+	m.sh(t, "gostore-admin account remove clerk")
 	m.task(t, "Reboot a machine", 0, 1)
 	m.task(t, "Upgrade", 0)
 	m.raiseFormat(t)
@@ -172,6 +176,37 @@ func (m *machine) findDeletion(t *testing.T) {
 		s3 -u 'alice:<secret>' -X DELETE https://host1:9000/photos/draft >/dev/null
 		until journalctl -o cat -u gostore-api | grep operation=DeleteObject >/dev/null; do sleep 0.1; done`)
 	m.task(t, "Who deleted this?", 0)
+}
+
+// connectAWS defines the command aws, with the new account clerk. clients is the directory of the AWS CLI.
+func (m *machine) connectAWS(t *testing.T, clients string) {
+	m.sh(t, `echo secret-of-clerk | gostore-admin account set --secret-stdin clerk papers notes
+		aws() {
+			HOME=$PWD AWS_EC2_METADATA_DISABLED=true AWS_DEFAULT_REGION=us-east-1 \
+			AWS_ENDPOINT_URL=https://host1:9000 AWS_CA_BUNDLE=/etc/gostore/ca.pem \
+			AWS_ACCESS_KEY_ID=clerk AWS_SECRET_ACCESS_KEY=secret-of-clerk `+cluster.Quote(clients)+`/aws "$@"
+		}
+		until aws s3 ls >/dev/null 2>&1; do sleep 0.1; done`)
+}
+
+// undoDeletions deletes an object in a bucket with versioning, and one in a bucket without. It follows the manual to
+// bring them back.
+func (m *machine) undoDeletions(t *testing.T) {
+	const heading = "Undo a deletion"
+
+	m.sh(t, `aws s3 mb s3://papers >/dev/null
+		aws s3api put-bucket-versioning --bucket papers --versioning-configuration Status=Enabled
+		echo the report | aws s3 cp - s3://papers/report
+		aws s3 rm s3://papers/report >/dev/null`)
+	m.do(t, operating, heading, 0)
+
+	// Pause first, so that no pass of the collector comes between the deletion and the manual's own pause.
+	m.sh(t, `gostore-admin pause >/dev/null
+		aws s3 mb s3://notes >/dev/null
+		echo the draft | aws s3 cp - s3://notes/draft`)
+	m.names["good time"] = time.Now().UTC().Format(time.RFC3339Nano)
+	m.sh(t, "aws s3 rm s3://notes/draft >/dev/null")
+	m.do(t, operating, heading, 1, 2)
 }
 
 func (m *machine) rotate(t *testing.T) {
@@ -346,9 +381,10 @@ func (m *machine) run(t *testing.T, step console.Step) {
 	defer cancel()
 	command, err := m.names.Fill(step.Command)
 	require.NoError(t, err)
-	// The page shows only one line of these.
+	// The page shows only a part of what these print.
 	admin := strings.Replace(command, "gostore admin $DIR ", "gostore-admin ", 1)
-	isCut := strings.HasPrefix(admin, "gostore-admin recover") || admin == "gostore-admin upgrade"
+	isCut := strings.HasPrefix(admin, "gostore-admin recover") || strings.HasPrefix(admin, "gostore-admin rewind") ||
+		admin == "gostore-admin upgrade"
 	isQuestion := admin == "gostore-admin status" || strings.HasPrefix(admin, "gostore-admin ok-to-stop ")
 	if isQuestion || strings.HasPrefix(command, "journalctl -o cat -u gostore-server ") {
 		// The answer is no while maintenance counts or journald reads, so ask again, as an operator would.
