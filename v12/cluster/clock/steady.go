@@ -5,6 +5,7 @@ import "time"
 // A machine that was off for a month looks like one that has booted with a date a month ahead. So a
 // data service believes neither at once. It saves a steady time, which follows the wall clock only as
 // fast as the monotonic clock shows time passing. Locks end, and things expire, by the steady time.
+// Neither the index nor maintenance takes part, so a recovery or a handover does not change it.
 
 const (
 	// catchUpSpeed is how much faster than real time a steady time runs while it is behind. With 2,

@@ -201,7 +201,8 @@ func (r *Reporter) NoteWrite(isStored bool) {
 	}
 }
 
-// CountDegradedWrite counts a blob that was stored less safely than promised.
+// CountDegradedWrite counts a blob that was stored less safely than promised. If the process ends
+// before its next heartbeat, that blob is left to the next regular count.
 func (r *Reporter) CountDegradedWrite() { r.degradedWrites.Inc() }
 
 // CountFailedRead counts a read of a blob that has failed through no fault of the client.

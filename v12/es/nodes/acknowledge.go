@@ -14,6 +14,9 @@ import (
 // Elasticsearch goes on without a node as soon as it has lost the connection to it. But another
 // program may trust that node for up to trustPeriod, and read from its old copy. So a write is not
 // reported as done until that time has passed.
+//
+// While a copy is missing, each write costs one more request, and each change of the cluster's
+// state makes writes wait again.
 
 // Acknowledge takes the response to a write, and returns when no program can read an older state any
 // longer. Usually that is immediately. The body can still be read afterwards.

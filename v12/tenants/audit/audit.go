@@ -3,6 +3,7 @@
 // The command adds a record to one document in Elasticsearch. Maintenance polls that document with
 // the operator's other orders, logs the records, and only then removes them. So a command needs
 // neither maintenance nor the broker. After a crash a record may be logged twice, with the same ID.
+// Records that are still waiting are lost with the index of maintenance.
 package audit
 
 import (

@@ -35,7 +35,7 @@ func NewCounter(metadata *es.Client) *Counter {
 	return &Counter{store: &buckets.Store{Metadata: metadata}, resumable: metadata.Uploads().Open()}
 }
 
-// Count counts the buckets that have a limit.
+// Count counts the buckets that have a limit. They share one result, so all wait for the slowest.
 func (c *Counter) Count(ctx context.Context, limits Limits) (Count, error) {
 	// Read this before the refresh, which then shows all that the sweep had removed.
 	swept, err := changes.SweptUpTo(ctx, c.store.Metadata)
