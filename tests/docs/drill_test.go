@@ -25,13 +25,17 @@ import (
 const (
 	backups = "docs/backups.md"
 
+	beginning = "The first backup"
+	inShell   = "Prepare a shell"
 	settingUp = "Set up a bucket for backups"
 	extending = "Extend the locks every week"
 	checking  = "Check the backups every week"
+	noting    = "Keep the check up to date"
 	failing   = "When the check fails"
 	goingBack = "Objects were deleted or overwritten"
 	fetching  = "Without access to the store's machines"
 	copying   = "Keep a copy elsewhere"
+	refilling = "Restore the copy into an empty store"
 )
 
 const day = 24 * time.Hour
@@ -42,8 +46,10 @@ func TestDrill(t *testing.T) {
 	d, servers := newDrill(t)
 	first := d.newSite(t, servers)
 
-	t.Log("two backups, and a copy")
-	first.do(t, settingUp, 0, 1, 2, 3, 4)
+	t.Log("the first backup, the lock, two more backups, and a copy")
+	first.backUpFirst(t)
+	first.prepareShell(t)
+	first.do(t, settingUp, 0, 1, 2, 3)
 	first.backUpTwice(t)
 	copier := first.startCopying(t)
 	locked := first.readVersions(t, "backup")
@@ -76,8 +82,13 @@ func TestDrill(t *testing.T) {
 	for _, p := range first.Cluster.All() {
 		p.Kill()
 	}
-	d.newSite(t, servers).restoreCopy(t, goodTime)
+	second := d.newSite(t, servers)
+	second.restoreCopy(t, goodTime)
+	second.requireFirstBackup(t, first.names["snapshot"])
 
+	// TestManualOfBackups has the blocks for one process.
+	d.typed[sessionOf(t, backups, beginning)[0][0].Line] = true
+	d.typed[sessionOf(t, backups, inShell)[0][0].Line] = true
 	d.requireTyped(t, func(heading string) bool { return !isAboutChecks(heading) })
 }
 
@@ -107,18 +118,35 @@ func (d *drill) requireTyped(t *testing.T, isWanted func(heading string) bool) {
 	}
 }
 
-// backUpTwice leaves two backups, with the account of the backup program, and extends their retention. It prunes an
-// earlier one, whose files the thief brings back.
+// backUpFirst makes the first backup, into a bucket without versioning.
+func (s *site) backUpFirst(t *testing.T) {
+	documents := filepath.Join(s.files, "Documents")
+	require.NoError(t, os.Mkdir(documents, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(documents, "letter"), suite.NewBody(100_000), 0o644))
+
+	s.sh(t, "cp -r "+cluster.Quote(documents)+" .")
+	s.do(t, beginning, 1, 2)
+	s.sh(t, "diff -r "+cluster.Quote(documents)+" restored/Documents")
+}
+
+// requireFirstBackup restores the first backup, and compares it with the files.
+func (s *site) requireFirstBackup(t *testing.T, snapshot string) {
+	target := cluster.Quote(t.TempDir())
+	s.sh(t, "restic -q --no-cache --no-lock restore "+snapshot+" --target "+target+" >/dev/null")
+	s.sh(t, "diff -r "+cluster.Quote(s.files+"/Documents")+" "+target+"/Documents")
+}
+
+// backUpTwice adds two backups, with the account of the backup program, and extends their
+// retention. It prunes an earlier one, whose files the thief brings back.
 func (s *site) backUpTwice(t *testing.T) {
 	client := s.openBackupShell(t)
-	client.sh(t, "restic -q init >/dev/null")
 
-	// The later backups need a pack of the first, which is large enough to be stored in pieces.
+	// The later backups need a pack of Sunday's, which is large enough to be stored in pieces.
 	shared := suite.NewBody(9 << 20)
 	for _, name := range []string{"sunday", "monday", "tuesday"} {
 		client.backUp(t, name, shared)
 	}
-	client.sh(t, "restic -q forget --group-by host --keep-last 2 --prune >/dev/null")
+	client.sh(t, "restic -q forget --tag sunday --tag monday --group-by host --keep-last 1 --prune >/dev/null")
 
 	s.only(t, extending, "gostore-admin") // TestManual has the timer
 	s.requireCurrentExtended(t)
@@ -135,7 +163,6 @@ func (s *site) openBackupShell(t *testing.T) *operator {
 func (o *operator) connectRestic(t *testing.T) {
 	o.names["secret"] = o.site.names["secret of restic"]
 	o.connectAs(t, "restic")
-	o.sh(t, "export RESTIC_REPOSITORY=s3:$endpoint/$bucket")
 }
 
 // backUp stores a new directory, with a file of its own and one that other backups may have too.
@@ -262,7 +289,8 @@ func (s *site) restore(t *testing.T, goodTime time.Time) {
 	s.requireLocked(t, before)
 
 	s.do(t, goingBack, 7)
-	s.sh(t, "diff -r "+cluster.Quote(s.files+"/tuesday")+" "+cluster.Quote("restored"+s.files+"/tuesday"))
+	s.sh(t, "diff -r "+cluster.Quote(s.files+"/tuesday")+" "+cluster.Quote("rescued"+s.files+"/tuesday"))
+	s.requireFirstBackup(t, s.names["snapshot"])
 	s.requireBackups(t, "monday", "tuesday")
 }
 
@@ -297,15 +325,14 @@ func (s *site) goOn(t *testing.T) {
 // renewAccount creates the account of the backup program again.
 func (s *site) renewAccount(t *testing.T) {
 	delete(s.names, "secret of restic") // the page prints a new one
-	s.only(t, settingUp, "set restic")
+	s.only(t, beginning, "gostore-admin account set restic")
 }
 
 // restoreCopy fills an empty store from the copy. That has rubbish under the names of the pruned files.
 func (s *site) restoreCopy(t *testing.T, goodTime time.Time) {
 	s.names["good copy"] = goodTime.Format(time.RFC3339)
-	s.do(t, settingUp, 0, 1, 2)
-	s.only(t, settingUp, "create-bucket")
-	s.do(t, copying, 2)
+	s.prepareShell(t)
+	s.do(t, refilling, 0)
 	s.do(t, goingBack, 7, 9)
 	s.requireBackups(t, "monday", "tuesday")
 	s.protect(t)
@@ -314,7 +341,8 @@ func (s *site) restoreCopy(t *testing.T, goodTime time.Time) {
 // protect sets up a bucket that has been restored. Its objects must be locked afterwards.
 func (s *site) protect(t *testing.T) {
 	began := time.Now()
-	s.only(t, settingUp, "quota set", "api put-", "set restic")
+	s.renewAccount(t)
+	s.do(t, settingUp, 0, 1, 2, 3)
 	s.only(t, extending, "gostore-admin")
 
 	got := s.keeper().Want(t, "200", "GET /config?retention", "")
@@ -346,11 +374,16 @@ type version struct {
 
 func (v version) path() string { return "/" + url.PathEscape(v.key) + "?versionId=" + v.id }
 
-// listVersions returns the versions and the delete markers of a bucket.
+// listVersions returns the versions and the delete markers of a bucket. It leaves out the originals
+// from before versioning that a copy has replaced: no lock protects them.
 func (s *site) listVersions(t *testing.T, bucket string) (versions, markers []version) {
 	options := minio.ListObjectsOptions{Recursive: true, WithVersions: true}
 	for entry := range s.client(t, s.keeper()).ListObjectsIter(t.Context(), bucket, options) {
 		require.NoError(t, entry.Err)
+
+		if entry.VersionID == "null" && !entry.IsLatest {
+			continue
+		}
 
 		v := version{key: entry.Key, id: entry.VersionID, modified: entry.LastModified}
 		if entry.IsDeleteMarker {

@@ -126,9 +126,12 @@ func (s *site) openShell(t *testing.T) *operator {
 	return &operator{site: s, terminal: terminal, names: console.Names{}}
 }
 
+// prepareShell creates the account keeper, and enters the page's variables and functions.
+func (o *operator) prepareShell(t *testing.T) { o.do(t, inShell, 1, 2, 3) }
+
 // connectAs enters the page's variables and functions, with another account than keeper.
 func (o *operator) connectAs(t *testing.T, key string) {
-	o.do(t, settingUp, 2)
+	o.do(t, inShell, 1, 3)
 	o.sh(t, "AWS_ACCESS_KEY_ID="+key)
 }
 
@@ -175,22 +178,42 @@ func (o *operator) enter(t *testing.T, step console.Step) {
 
 	printed := o.try(t, step.Command)
 	o.printed = printed
-
-	// The page shows only some lines of these two, and says that a rewind with doubts exits with 1.
-	isRewind := strings.HasPrefix(step.Command, "gostore-admin rewind ")
-	isCut := isRewind || strings.HasPrefix(step.Command, "gostore-admin lock ")
-	hasDoubts := isRewind && strings.Contains(printed, "\ndoubt: ")
-
-	require.Equal(t, !hasDoubts, o.terminal.Succeeded(), "$ %s\n%s", step.Command, printed)
-	require.True(t, o.names.Learn(step.Want, printed, isCut),
-		"$ %s\nthe page says: %s\nit prints: %s", step.Command, step.Want, printed)
+	requireAsOnPage(t, step, printed, o.terminal.Succeeded(), o.names)
 
 	// A person types more slowly than the API services notice a new account.
 	if arguments, ok := strings.CutPrefix(step.Command, "gostore-admin account set "); ok {
 		key := strings.Fields(arguments)[0]
 		secret := strings.Fields(printed)[1]
-		o.site.account(key, secret).AwaitOutcome(t, "200")
+		service := o.site.account(key, secret)
+		service.URL = strings.TrimSuffix(service.URL, "backup") // the bucket may not exist yet
+		service.AwaitOutcome(t, "200")
 	}
+}
+
+// requireAsOnPage checks the result of a command. The page shows only the output that matters. A
+// command that is not on the page must print nothing.
+func requireAsOnPage(t *testing.T, step console.Step, printed string, succeeded bool, names console.Names) {
+	t.Helper()
+	require.Equal(t, !isExcused(step.Command, printed), succeeded, "$ %s\n%s", step.Command, printed)
+
+	isOnPage := step.Line != 0
+	if isOnPage && len(step.Want) == 0 {
+		return
+	}
+	require.True(t, names.Learn(step.Want, printed, isOnPage),
+		"$ %s\nthe page says: %s\nit prints: %s", step.Command, step.Want, printed)
+}
+
+// isExcused reports whether the page says that a command with this output exits with 1.
+func isExcused(command, printed string) bool {
+	if strings.HasPrefix(command, "gostore-admin rewind ") {
+		return strings.Contains(printed, "\ndoubt: ")
+	}
+	if strings.HasSuffix(command, " --all-versions") {
+		originals := strings.Count(printed, "stored without versioning")
+		return originals > 0 && originals == strings.Count(printed, `not locked: "`)
+	}
+	return false
 }
 
 // try runs a command with the address and the directories of this test, and returns its output.

@@ -16,7 +16,9 @@ import (
 	"gostore/tools/cluster"
 )
 
-func isAboutChecks(heading string) bool { return heading == checking || heading == failing }
+func isAboutChecks(heading string) bool {
+	return heading == checking || heading == noting || heading == failing
+}
 
 // TestPatientThief runs the weekly check of docs/backups.md. If it fails, the backup program's key can destroy a
 // backup unnoticed, or the manual lets the lifecycle rule finish the job.
@@ -25,9 +27,13 @@ func TestPatientThief(t *testing.T) {
 	s := d.newSite(t, servers)
 
 	t.Log("a backup whose locks have run out, a copy, and a check")
-	s.do(t, settingUp, 0, 1, 2)
-	// No test can wait for COMPLIANCE to end.
-	s.only(t, settingUp, "create-bucket", "quota set", "put-bucket-lifecycle", "set restic")
+	s.only(t, beginning, "gostore-admin", "https://", "AWS_ACCESS_KEY_ID", "restic init")
+	s.prepareShell(t)
+	s.do(t, settingUp, 0)
+	// Without the default retention, because no test can wait for COMPLIANCE to end.
+	s.only(t, settingUp, "put-bucket-versioning")
+	s.sh(t, "api put-object-lock-configuration --object-lock-configuration ObjectLockEnabled=Enabled")
+	s.do(t, settingUp, 2, 3)
 	job := s.startWeeklyJob(t)
 	copier := s.startCopying(t)
 	thief := patientThief{s.account("restic", s.names["secret of restic"])}
@@ -38,8 +44,8 @@ func TestPatientThief(t *testing.T) {
 		job.requireNoticed(t, key, thief.overwrite(t, key))
 	}
 	// A listing that fails is not an empty one.
-	job.sh(t, "! (bucket=missing api list-object-versions | intact) 2>/dev/null")
-	job.do(t, checking, 0)
+	job.sh(t, "! (bucket=missing intact) 2>/dev/null")
+	job.do(t, checking, 1)
 
 	t.Log("the thief hides two packs, and the next backup and the copy succeed")
 	awaitQuietSecond(t)
@@ -72,7 +78,8 @@ func TestPatientThief(t *testing.T) {
 	s.renewAccount(t)
 	job.connectRestic(t)
 	job.requireCheckFails(t)
-	job.do(t, checking, 2, 0)
+	job.do(t, noting, 1)
+	job.do(t, checking, 1)
 
 	thief = patientThief{s.account("restic", s.names["secret of restic"])}
 	thief.remove(t, snapshot)
@@ -80,7 +87,7 @@ func TestPatientThief(t *testing.T) {
 
 	t.Log("a rewind does not excuse what was hidden before its time")
 	job.names["good time"] = awaitQuietSecond(t).Format(time.RFC3339)
-	job.do(t, checking, 2)
+	job.do(t, noting, 1)
 	job.requireCheckFails(t)
 
 	d.requireTyped(t, isAboutChecks)
@@ -96,7 +103,6 @@ type weeklyJob struct {
 // and one that restic has sent twice, as it does if a response is lost.
 func (s *site) startWeeklyJob(t *testing.T) *weeklyJob {
 	job := &weeklyJob{operator: s.openBackupShell(t), shared: suite.NewBody(1 << 20)}
-	job.sh(t, "restic -q init >/dev/null")
 	job.sh(t, "echo spare >spare.txt; restic -q key add --new-password-file spare.txt >/dev/null")
 
 	snapshot := "/" + job.backUp(t, "monday")
@@ -104,7 +110,9 @@ func (s *site) startWeeklyJob(t *testing.T) *weeklyJob {
 	s.keeper().Want(t, "200", "PUT "+snapshot, string(stored.Body))
 
 	job.sh(t, "restic -q backup --time '2020-01-01 00:00:00' "+cluster.Quote(filepath.Join(s.files, "monday")))
-	job.do(t, checking, 1, 0)
+	job.do(t, checking, 0)
+	job.do(t, noting, 0)
+	job.do(t, checking, 1)
 	job.sh(t, "test $(wc -l <forgotten.txt) = 1")
 	return job
 }
@@ -144,7 +152,7 @@ func (j *weeklyJob) requireNoticed(t *testing.T, key, versionID string) {
 func (j *weeklyJob) requireCheckFails(t *testing.T) {
 	before := j.try(t, "cat checked.txt")
 
-	steps := sessionOf(t, backups, checking)[0]
+	steps := sessionOf(t, backups, checking)[1]
 	printed := j.try(t, steps[len(steps)-1].Command)
 	require.False(t, j.terminal.Succeeded(), "the check has passed: %s", printed)
 	require.Equal(t, before, j.try(t, "cat checked.txt"))
