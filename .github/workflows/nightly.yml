@@ -63,5 +63,5 @@ jobs:
       - run: xargs git fetch --depth 1 origin <.ci/upgrade-from # the checkout has only one commit
         if: matrix.step == 'upgrade' || matrix.step == 'manual' || matrix.step == 'compose'
       - uses: mamba-org/setup-micromamba@v2 # the runner has a recent Java
-        if: matrix.step == 'newer-servers' || matrix.step == 'compose'
+        if: matrix.step == 'newer-servers' || matrix.step == 'compose' || matrix.step == 'rest-real'
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/full ${{ matrix.step }}

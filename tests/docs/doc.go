@@ -25,7 +25,7 @@
 //	console broken   a go test command that fails with the bug before it, and what it prints
 //	text FILE        consecutive lines of a file, possibly in a comment
 //	sh               commands that readers may run elsewhere; not run here, but a lesson's have a button on the
-//	                 page that startup.sh serves
+//	                 page that startup.sh serves. Those of minio.md are run, and so is its python block
 //
 // In output, <name> is a placeholder for text that varies. <date>, <time>, <number>, <n>, <pid> and
 // <address> may differ each time. Any other name has one value throughout the page and can be used
