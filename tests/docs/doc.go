@@ -16,7 +16,7 @@
 //	                 output. ^C is Ctrl-C.
 //	shellsession     like console, but in the manual. manual_test.go runs it as root on a machine with
 //	                 systemd, or metadata_test.go, full_test.go and drill_test.go against the real servers.
-//	                 minio_test.go, server_test.go and growing_test.go run those of their pages
+//	                 minio_test.go, server_test.go, growing_test.go and backups_test.go run those of their pages
 //	go FILE NAME     a function, method (Type.Name), type or constant of the file
 //	go FILE in NAME  an excerpt of it. Its comments are the page's own, and one that begins with "// …"
 //	                 stands for omitted code
