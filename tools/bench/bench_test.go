@@ -295,5 +295,5 @@ func TestRestore(t *testing.T) {
 	t.Setenv("STACK", "embedded")
 
 	printed, _ := measure(t, optionsFor(t, "-restore", "50", "../../v12"))
-	require.Regexp(t, `shards verified on the new disk +\| +\d\d`, printed)
+	require.Regexp(t, `shards verified on the new disk +\| +50 `, printed)
 }

@@ -34,15 +34,18 @@ func fillBucket(ctx context.Context, c *s3Client, n int) error {
 	return errors.Join(m.firstErr, ctx.Err())
 }
 
-// fillStore stores n objects, with many clients so that they share the waits for the disk.
-func fillStore(ctx context.Context, t *target, n int) error {
+// fillStore stores n objects, and returns their hashes. Its many clients share the waits for the disk.
+func fillStore(ctx context.Context, t *target, n int) ([]hash.Hash, error) {
+	hashes := make([]hash.Hash, n)
 	m := drive(ctx, 4*fillers, n, func(ctx context.Context, i int, _ []byte) (int64, error) {
-		return putOp(ctx, t.client, keyOf(i), newBodies(false).make(1, sixShards)[0])
+		b := newBodies(false).make(1, sixShards)[0]
+		hashes[i] = b.digest
+		return putOp(ctx, t.client, keyOf(i), b)
 	})
 	if err := errors.Join(m.firstErr, settle(ctx)); err != nil {
-		return fmt.Errorf("fill %s: %w", t.name, err)
+		return nil, fmt.Errorf("fill %s: %w", t.name, err)
 	}
-	return nil
+	return hashes, nil
 }
 
 // seed stores real objects until each partition has one.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"gostore/common/hash"
 	"gostore/tools/cluster"
 	"gostore/tools/samples"
 )
@@ -56,7 +57,8 @@ func measureRestore(ctx context.Context, o options, dir string, w io.Writer) err
 
 func (r *restore) run(ctx context.Context, dir string) error {
 	r.progress.say("filling")
-	if err := fillStore(ctx, r.target, r.objects); err != nil {
+	hashes, err := fillStore(ctx, r.target, r.objects)
+	if err != nil {
 		return err
 	}
 	if err := r.phase(ctx, "healthy, before", r.wait); err != nil {
@@ -69,7 +71,7 @@ func (r *restore) run(ctx context.Context, dir string) error {
 	if err := r.phase(ctx, "during the restore", r.awaitRedundant); err != nil {
 		return err
 	}
-	if err := errors.Join(r.countRepairs(ctx), r.verify(old)); err != nil {
+	if err := errors.Join(r.countRepairs(ctx), r.verify(old, hashes)); err != nil {
 		return err
 	}
 	return r.phase(ctx, "healthy, after", r.wait)
@@ -168,9 +170,10 @@ func (r *restore) countRepairs(ctx context.Context) error {
 	return nil
 }
 
-// verify checks that the new disk has every shard of the old one, byte for byte.
-func (r *restore) verify(old string) error {
-	shards, err := shardsIn(filepath.Join(old, "objects"))
+// verify checks that the new disk has the same shards of these blobs as the old one, byte for byte. The old one
+// also has segments that the journal has replaced. Those are orphans, so maintenance does not rebuild them.
+func (r *restore) verify(old string, hashes []hash.Hash) error {
+	shards, err := shardsIn(filepath.Join(old, "objects"), hashes)
 	if err != nil {
 		return err
 	}
@@ -188,13 +191,16 @@ func (r *restore) verify(old string) error {
 	return nil
 }
 
-// shardsIn returns the paths of all files below a directory, relative to it.
-func shardsIn(objects string) (paths []string, err error) {
-	err = fs.WalkDir(os.DirFS(objects), ".", func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() {
-			paths = append(paths, path)
+// shardsIn returns the paths of these blobs' shards, relative to the directory objects.
+func shardsIn(objects string, hashes []hash.Hash) ([]string, error) {
+	var paths []string
+	for _, sum := range hashes {
+		name := sum.Hex()
+		found, err := fs.Glob(os.DirFS(objects), name[:2]+"/"+name+".*")
+		if err != nil {
+			return nil, err
 		}
-		return err
-	})
-	return paths, err
+		paths = append(paths, found...)
+	}
+	return paths, nil
 }
