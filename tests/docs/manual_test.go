@@ -136,9 +136,20 @@ func (m *machine) extendLocks(t *testing.T) {
 		[ $((($(date -d $until +%s) - $(date +%s) + 3600) / 86400)) = 31 ] || echo locked until $until
 		systemctl is-active --quiet gostore-extend@backup.timer || echo the timer is not active`)
 
+	m.reportSuccess(t)
 	configure("")
 	m.sh(t, "systemctl start gostore-extend@backup 2>/dev/null && echo the service has succeeded")
-	m.sh(t, "gostore-admin account remove keeper")
+	m.sh(t, "test -e /run/extended && echo a failure was reported as a success")
+	m.sh(t, "systemctl revert --quiet gostore-extend@backup; gostore-admin account remove keeper")
+}
+
+// reportSuccess makes the timer's service create /run/extended, in place of a report to a monitor. "systemctl edit"
+// needs a terminal, which script gives it.
+func (m *machine) reportSuccess(t *testing.T) {
+	m.sh(t, `printf '%s\n' '[Service]' 'ExecStartPost=+/usr/bin/touch /run/extended' >report.conf
+		SYSTEMD_EDITOR="cp $PWD/report.conf" script -qec 'systemctl edit gostore-extend@backup' </dev/null >/dev/null
+		systemctl start gostore-extend@backup
+		rm /run/extended`)
 }
 
 // reinstall removes the package and installs it again. The settings and the objects must survive.
