@@ -1,8 +1,12 @@
 package main
 
 import (
+	"fmt"
+	"math"
 	"os"
+	"path/filepath"
 
+	"github.com/shirou/gopsutil/v4/disk"
 	"golang.org/x/sys/unix"
 )
 
@@ -36,4 +40,26 @@ func dirtyBytes(path string) int64 {
 		return 0
 	}
 	return int64(pages.Dirty+pages.Writeback) * int64(os.Getpagesize())
+}
+
+// diskWritten returns the bytes that have been written so far to the disk that has dir, or NaN if it has no single disk.
+//
+// The counter of a process would leave out other programs, but can be seven times too high. It counts a whole folio
+// of the page cache, of which the file system writes only the blocks that have changed.
+func diskWritten(dir string) float64 {
+	var stat unix.Stat_t
+	if err := unix.Stat(dir, &stat); err != nil {
+		return math.NaN()
+	}
+	device, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(stat.Dev), unix.Minor(stat.Dev)))
+	if err != nil {
+		return math.NaN()
+	}
+
+	name := filepath.Base(device)
+	counters, err := disk.IOCounters(name)
+	if err != nil {
+		return math.NaN()
+	}
+	return float64(counters[name].WriteBytes)
 }

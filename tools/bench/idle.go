@@ -15,6 +15,7 @@ const idleObjects = 1200
 // idleRun measures what a store costs while it has no client.
 type idleRun struct {
 	storeRun
+	dir    string // on the disk of the store
 	window time.Duration
 }
 
@@ -25,7 +26,7 @@ func measureIdle(ctx context.Context, o options, dir string, w io.Writer) error 
 
 	for _, name := range o.targets {
 		err := withTargets(ctx, o, dir, []string{name}, func(progress *progress, targets []*target) error {
-			r := &idleRun{storeRun: storeRun{target: targets[0], progress: progress}, window: o.window}
+			r := &idleRun{storeRun: storeRun{target: targets[0], progress: progress}, dir: dir, window: o.window}
 			return r.run(ctx, o.settle, w)
 		})
 		if err != nil {
@@ -54,7 +55,7 @@ func (r *idleRun) run(ctx context.Context, settle time.Duration, w io.Writer) er
 	if err != nil {
 		return err
 	}
-	days := []idleDay{quiet}
+	days := []idleCost{quiet}
 
 	if len(r.healthChecks) > 0 {
 		r.progress.say("measuring", r.name, "with health checks")
@@ -108,22 +109,22 @@ func (r *idleRun) checkPartitions() error {
 }
 
 // measure runs the checks for one window, and extrapolates the costs to a day.
-func (r *idleRun) measure(ctx context.Context, checks []healthCheck) (idleDay, error) {
+func (r *idleRun) measure(ctx context.Context, checks []healthCheck) (idleCost, error) {
 	began := time.Now()
-	before, err := readCosts(r.processes)
+	before, err := readCost(r.processes, r.dir)
 	if err != nil {
-		return nil, err
+		return idleCost{}, err
 	}
 
 	checkTime, err := runHealthChecks(ctx, checks, r.window)
 	if err != nil {
-		return nil, err
+		return idleCost{}, err
 	}
 
-	after, err := readCosts(r.processes)
+	after, err := readCost(r.processes, r.dir)
 	if err != nil {
-		return nil, err
+		return idleCost{}, err
 	}
-	after[healthChecksRow] = idleCost{cpuSeconds: checkTime.Seconds()}
+	after.cpuSeconds[healthChecksRow] = checkTime.Seconds()
 	return extrapolate(before, after, time.Since(began)), nil
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -17,61 +16,46 @@ const (
 	compilerRow     = "Java's compiler, not counted" // see compilerSeconds
 )
 
-// idleCost is what all processes of one program have used.
+// idleCost is what a store has used.
 type idleCost struct {
-	cpuSeconds float64
-	written    float64 // bytes, without the file system's own journal; NaN if the system does not tell
+	cpuSeconds map[string]float64 // by row of the table
+	written    float64            // bytes; see diskWritten
 }
-
-func (c idleCost) plus(other idleCost) idleCost {
-	return idleCost{cpuSeconds: c.cpuSeconds + other.cpuSeconds, written: c.written + other.written}
-}
-
-// idleDay has the costs of a day, by row of the table.
-type idleDay map[string]idleCost
 
 // program returns the name of a process without its number.
 func (p process) program() string { return strings.TrimRight(p.name, "-0123456789") }
 
-// readCosts returns the totals so far, by program. A process that has exited is an error, because
-// it would make the store look cheap.
-func readCosts(processes []process) (map[string]idleCost, error) {
-	costs := map[string]idleCost{}
+// readCost returns the totals so far, of the processes and of the disk that has dir. A process that
+// has exited is an error, because it would make the store look cheap.
+func readCost(processes []process, dir string) (idleCost, error) {
+	cpuSeconds := map[string]float64{}
 	for _, p := range processes {
 		running := gopsprocess.Process{Pid: int32(p.pid())}
 		times, err := running.Times()
 		if err != nil {
-			return nil, fmt.Errorf("read the CPU time of %s: %w", p.name, err)
+			return idleCost{}, fmt.Errorf("read the CPU time of %s: %w", p.name, err)
 		}
 
 		compiling := compilerSeconds(p.pid())
-		cost := idleCost{cpuSeconds: times.User + times.System - compiling, written: math.NaN()}
-		if counters, err := running.IOCounters(); err == nil {
-			cost.written = float64(counters.DiskWriteBytes)
-		}
-
-		costs[p.program()] = costs[p.program()].plus(cost)
-		costs[compilerRow] = costs[compilerRow].plus(idleCost{cpuSeconds: compiling})
+		cpuSeconds[p.program()] += times.User + times.System - compiling
+		cpuSeconds[compilerRow] += compiling
 	}
-	return costs, nil
+	return idleCost{cpuSeconds: cpuSeconds, written: diskWritten(dir)}, nil
 }
 
 // extrapolate scales the difference of two readings to a day.
-func extrapolate(before, after map[string]idleCost, elapsed time.Duration) idleDay {
+func extrapolate(before, after idleCost, elapsed time.Duration) idleCost {
 	factor := (24 * time.Hour).Seconds() / elapsed.Seconds()
 
-	day := idleDay{}
-	for row, cost := range after {
-		day[row] = idleCost{
-			cpuSeconds: (cost.cpuSeconds - before[row].cpuSeconds) * factor,
-			written:    (cost.written - before[row].written) * factor,
-		}
+	day := idleCost{cpuSeconds: map[string]float64{}, written: (after.written - before.written) * factor}
+	for row, seconds := range after.cpuSeconds {
+		day.cpuSeconds[row] = (seconds - before.cpuSeconds[row]) * factor
 	}
 	return day
 }
 
 // writeIdleDays prints a day without health checks, and beside it the day with them if there is one.
-func writeIdleDays(w io.Writer, processes []process, days []idleDay) {
+func writeIdleDays(w io.Writer, processes []process, days []idleCost) {
 	var rows []string
 	for _, p := range processes {
 		rows = append(rows, p.program())
@@ -79,9 +63,9 @@ func writeIdleDays(w io.Writer, processes []process, days []idleDay) {
 	slices.Sort(rows)
 	rows = slices.Compact(rows)
 
-	header := []string{"in a day", "CPU minutes", "GB written"}
+	header := []string{"in a day", "CPU minutes"}
 	if len(days) > 1 {
-		header = append(header, "with health checks: CPU minutes", "GB written")
+		header = append(header, "with health checks")
 		rows = append(rows, healthChecksRow)
 	}
 
@@ -91,21 +75,27 @@ func writeIdleDays(w io.Writer, processes []process, days []idleDay) {
 		t.add(idleCells(row, days, row)...)
 	}
 	t.add(idleCells("all", days, rows...)...)
-	if days[0][compilerRow].cpuSeconds > 0 {
+	if days[0].cpuSeconds[compilerRow] > 0 {
 		t.add(idleCells(compilerRow, days, compilerRow)...)
 	}
+
+	written := []string{"GB written to the disk, by anybody"}
+	for _, day := range days {
+		written = append(written, number(day.written/1e9))
+	}
+	t.add(written...)
 	t.write(w)
 }
 
-// idleCells returns a line of the table, with the sum of some rows for each day.
-func idleCells(title string, days []idleDay, rows ...string) []string {
+// idleCells returns a line of the table, with the CPU minutes of some rows for each day.
+func idleCells(title string, days []idleCost, rows ...string) []string {
 	cells := []string{title}
 	for _, day := range days {
-		var sum idleCost
+		var seconds float64
 		for _, row := range rows {
-			sum = sum.plus(day[row])
+			seconds += day.cpuSeconds[row]
 		}
-		cells = append(cells, number(sum.cpuSeconds/60), number(sum.written/1e9))
+		cells = append(cells, number(seconds/60))
 	}
 	return cells
 }

@@ -26,22 +26,20 @@ func TestIdle(t *testing.T) {
 	for _, row := range []string{"dataservice", "apiservice", "maintenance", "rabbitmq+elasticsearch"} {
 		require.Contains(t, store, "| "+row+" ")
 	}
-	require.Regexp(t, healthChecksRow+` +\| +0.00 \| +0.00 \| +[1-9]`, store)
+	require.Regexp(t, healthChecksRow+` +\| +0.00 \| +[1-9]`, store)
 	requireEmpty(t, o.dir)
 }
 
 // TestIdleTotal checks the units, and that the total has the health checks but not Java's compiler.
 func TestIdleTotal(t *testing.T) {
-	before := map[string]idleCost{"dataservice": {cpuSeconds: 50, written: 7e6}}
-	after := map[string]idleCost{
-		"dataservice": {cpuSeconds: 51, written: 8e6},
-		compilerRow:   {cpuSeconds: 9},
-	}
+	before := idleCost{cpuSeconds: map[string]float64{"dataservice": 50}, written: 7e6}
+	after := idleCost{cpuSeconds: map[string]float64{"dataservice": 51, compilerRow: 9}, written: 8e6}
 	quiet := extrapolate(before, after, 2*time.Minute)
-	after[healthChecksRow] = idleCost{cpuSeconds: 0.5}
+	after.cpuSeconds[healthChecksRow] = 0.5
 	checked := extrapolate(before, after, 2*time.Minute)
 
 	var printed strings.Builder
-	writeIdleDays(&printed, []process{{name: "dataservice-1"}, {name: "dataservice-2"}}, []idleDay{quiet, checked})
-	require.Regexp(t, `all +\| +12.0 \| +0.72 \| +18.0 \| +0.72 \|`, printed.String())
+	writeIdleDays(&printed, []process{{name: "dataservice-1"}, {name: "dataservice-2"}}, []idleCost{quiet, checked})
+	require.Regexp(t, `all +\| +12.0 \| +18.0 \|`, printed.String())
+	require.Regexp(t, `GB written.* \| +0.72 \| +0.72 \|`, printed.String())
 }
