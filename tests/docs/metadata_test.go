@@ -108,7 +108,7 @@ func TestRestore(t *testing.T) {
 }
 
 // loseEverything loses the indices, their templates and the snapshot repository. An API service restarts and creates an
-// empty store before the operator restores the old one.
+// empty index, which it must not serve, before the operator restores the old one.
 func (s *store) loseEverything(t *testing.T, backup, remove, restore []console.Step) {
 	name := suite.NewName()
 	s.snapshot = strings.ToLower(suite.NewName())
@@ -124,7 +124,7 @@ func (s *store) loseEverything(t *testing.T, backup, remove, restore []console.S
 	suite.Eventually(t, time.Minute, func() error { return s.getStatus(t, name, http.StatusServiceUnavailable) })
 	require.NoError(t, s.Cluster.API[0].Stop())
 	require.NoError(t, s.Cluster.API[0].Start())
-	suite.Eventually(t, time.Minute, func() error { return s.getStatus(t, name, http.StatusNotFound) })
+	suite.Eventually(t, time.Minute, func() error { return s.getRefusal(t, name, "belong to another index") })
 	got := s.Send(t, http.MethodPut, suite.ObjectURL(s.API[0], name), content(name, "refused"))
 	require.Equal(t, http.StatusServiceUnavailable, got.Status, "%s", got.Body)
 	require.NotEmpty(t, s.AwaitPasses(t, 1).Stopped)
@@ -347,6 +347,18 @@ func (s *store) getStatus(t *testing.T, name string, want int) error {
 		err = fmt.Errorf("GET %s: %d %s", name, got.Status, got.Body)
 	}
 	return err
+}
+
+// getRefusal returns an error unless a GET through the first API service gets 503 with this reason.
+func (s *store) getRefusal(t *testing.T, name, reason string) error {
+	got, err := s.Do(t.Context(), http.MethodGet, suite.ObjectURL(s.API[0], name), nil)
+	if err != nil {
+		return err
+	}
+	if got.Status != http.StatusServiceUnavailable || !strings.Contains(string(got.Body), reason) {
+		return fmt.Errorf("GET %s: %d %s", name, got.Status, got.Body)
+	}
+	return nil
 }
 
 // requireVersions checks through the second API service that a name has exactly these versions, numbered from 1.
