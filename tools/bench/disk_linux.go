@@ -42,7 +42,7 @@ func dirtyBytes(path string) int64 {
 	return int64(pages.Dirty+pages.Writeback) * int64(os.Getpagesize())
 }
 
-// diskWritten returns the bytes that have been written so far to the disk that has dir, or NaN if it has no single disk.
+// diskWritten returns the bytes written so far to the disk that has dir, or NaN if dir has no single disk.
 //
 // The counter of a process would leave out other programs, but can be seven times too high. It counts a whole folio
 // of the page cache, of which the file system writes only the blocks that have changed.
