@@ -317,7 +317,7 @@ func (s *site) search() {
 	s.sees("#sections a", "Four numbers and two sums")
 	s.visit("zh/search.html?q=" + url.QueryEscape("即时修复"))
 	s.sees("#sections a", "即时修复")
-	s.visit("zh/search.html?q=" + url.QueryEscape("分片丢失")) // no page has these words side by side
+	s.visit("zh/search.html?q=" + url.QueryEscape("分片丢失")) // most pages have these two words apart
 	s.waits(`document.querySelector("#sections a") !== null`)
 	s.run(`document.querySelector("#sections button")?.click()`) // the first ten change with every edit of a page
 	s.sees("#sections", "第 8 章：数据维护")

@@ -60,15 +60,20 @@ function list(id, found, item) {
 
 const findPages = (words) => find(sections, words, (s) => s.heading, (s) => `${s.text} ${s.page}`);
 
+// splitChinese returns the words in what was typed without spaces.
+function splitChinese(typed) {
+	if (!/\p{Script=Han}/u.test(typed)) return [typed];
+	const segments = new Intl.Segmenter("zh", {granularity: "word"}).segment(typed);
+	return [...segments].filter((s) => s.isWordLike).map((s) => s.segment);
+}
+
 function search() {
-	let words = input.value.toLowerCase().split(/\s+/).filter(Boolean);
-	if (/\p{Script=Han}/u.test(input.value) && findPages(words).length === 0) { // several words without spaces?
-		words = [...new Intl.Segmenter("zh", {granularity: "word"}).segment(words.join(" "))]
-			.filter((s) => s.isWordLike).map((s) => s.segment);
-	}
-	const pages = findPages(words);
+	const words = input.value.toLowerCase().split(/\s+/).filter(Boolean);
+	const parts = words.flatMap(splitChinese);
+	const asTyped = new Set(findPages(words));
+	const pages = [...new Set([...asTyped, ...findPages(parts)])];
 	const code = find(names, words, (n) => n.name, (n) => `${n.text} ${n.file}`);
-	list("sections", pages, (section) => sectionItem(section, words));
+	list("sections", pages, (section) => sectionItem(section, asTyped.has(section) ? words : parts));
 	list("names", code, (name) => nameItem(name, words));
 	none.textContent = words.length > 0 && pages.length + code.length === 0 ? none.dataset.text : "";
 	// The back button and the other language keep the words.
