@@ -18,7 +18,7 @@ func TestDiskWritten(t *testing.T) {
 
 	file, err := os.CreateTemp(dir, "gostore-")
 	require.NoError(t, err)
-	defer os.Remove(file.Name())
+	t.Cleanup(func() { require.NoError(t, os.Remove(file.Name())) })
 	defer file.Close()
 
 	before := diskWritten(dir)
