@@ -34,7 +34,7 @@ func (s *server) createTombstones(t *testing.T, name string, count, pieces int) 
 		fmt.Fprintf(&bulk, `"removedBlobs":["9","%s:%d"]}`+"\n", blobOf(name).Hash.Hex(), len(name))
 	}
 
-	require.Contains(t, s.send(t, http.MethodPost, "/@/_bulk", bulk.String()), `"errors":false`)
+	s.load(t, "@", bulk.String())
 	s.send(t, http.MethodPost, "/@/_refresh", "")
 }
 

@@ -12,13 +12,13 @@ import (
 	"gostore/tools/ci"
 )
 
-// putDocuments stores n documents with one request. Their IDs begin with name.
+// putDocuments stores n documents. Their IDs begin with name.
 func (s *server) putDocuments(t *testing.T, name string, n int, source func(i int) string) {
 	var bulk strings.Builder
 	for i := range n {
 		fmt.Fprintf(&bulk, `{"index":{"_id":"%s%d_1"}}`+"\n%s\n", name, i, source(i))
 	}
-	require.Contains(t, s.send(t, http.MethodPost, "/@/_bulk", bulk.String()), `"errors":false`)
+	s.load(t, "@", bulk.String())
 }
 
 // entryOf returns the entry for a blob, in JSON.

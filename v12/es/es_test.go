@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -79,7 +80,21 @@ func (s *server) expand(text string) string {
 	return strings.ReplaceAll(text, "@", s.index)
 }
 
-// createVersions creates the versions 1 to count of an object with one request.
+// load writes many documents to an index. In bulk, each has a line for its action and one for its source.
+//
+// The requests are small, because the embedded server has one writer, and the other tests wait for it.
+func (s *server) load(t *testing.T, index, bulk string) {
+	t.Helper()
+	const documentsPerRequest = 500
+
+	lines := slices.Collect(strings.Lines(bulk))
+	for chunk := range slices.Chunk(lines, 2*documentsPerRequest) {
+		response := s.send(t, http.MethodPost, "/"+index+"/_bulk", strings.Join(chunk, ""))
+		require.Contains(t, response, `"errors":false`)
+	}
+}
+
+// createVersions creates the versions 1 to count of an object.
 func (s *server) createVersions(t *testing.T, name, hash string, count int) {
 	t.Helper()
 
@@ -88,9 +103,7 @@ func (s *server) createVersions(t *testing.T, name, hash string, count int) {
 		fmt.Fprintf(&bulk, `{"create":{"_id":"%s_%d"}}`+"\n", name, number)
 		fmt.Fprintf(&bulk, `{"name":%q,"version":%d,"hash":%q}`+"\n", name, number, hash)
 	}
-
-	response := s.send(t, http.MethodPost, "/@/_bulk", bulk.String())
-	require.Contains(t, response, `"errors":false`)
+	s.load(t, "@", bulk.String())
 }
 
 // errorOf returns only the error of a call.

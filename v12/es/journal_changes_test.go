@@ -59,7 +59,7 @@ func stateAfterWrites(t *testing.T, ids []string, source string, fault gate.Faul
 	for _, id := range ids {
 		fmt.Fprintf(&bulk, `{"index":{"_id":%q}}`+"\n%s\n", id, source)
 	}
-	s.send(t, http.MethodPost, "/@/_bulk", bulk.String())
+	s.load(t, "@", bulk.String())
 	require.NoError(t, client.RefreshVersions(t.Context()))
 
 	state, err := client.Indices().State(t.Context())

@@ -210,7 +210,7 @@ func TestRangesStayShort(t *testing.T) {
 		fmt.Fprintf(&bulk, `{"create":{"_id":"%s_1"}}`+"\n", name)
 		fmt.Fprintf(&bulk, `{"name":%q,"version":1,"hash":""}`+"\n", name)
 	}
-	s.send(t, http.MethodPost, "/@/_bulk", bulk.String())
+	s.load(t, "@", bulk.String())
 	slices.Sort(names)
 	searches.ranges = nil
 

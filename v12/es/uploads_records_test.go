@@ -2,7 +2,6 @@ package es_test
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -26,7 +25,7 @@ func walkUploads(t *testing.T, ids []string, count int64) []walkSearch {
 			fmt.Fprintf(&bulk, `{"upload":"%s","number":%d}`+"\n", id, number)
 		}
 	}
-	s.send(t, http.MethodPost, "/@-uploads/_bulk", bulk.String())
+	s.load(t, "@-uploads", bulk.String())
 	require.NoError(t, uploads.Refresh(t.Context()))
 
 	fault, searches := notingWalk(t)
