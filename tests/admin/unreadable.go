@@ -23,7 +23,7 @@ func unreadableDirectoryAtStart(t *testing.T, s *suite.Store) {
 	s = s.Maintained(t)
 	data := s.Cluster.Data
 	objects := putInto(t, s, "00", "01", "02", "03", "04", "80")
-	missing := s.ShardFiles(objects["80"])
+	atHome := s.ShardFiles(objects["80"])
 
 	for _, p := range data {
 		require.NoError(t, p.Stop())
@@ -38,7 +38,7 @@ func unreadableDirectoryAtStart(t *testing.T, s *suite.Store) {
 	replaceByLink(t, filepath.Join(data[5].Root, "temp"), "nothing")
 
 	// Each of the first two disks also lacks a shard in a good directory.
-	for _, file := range missing {
+	for _, file := range atHome {
 		if owner := s.OwnerOf(t, file); owner == data[0] || owner == data[1] {
 			require.NoError(t, os.Remove(file))
 		}
@@ -51,9 +51,13 @@ func unreadableDirectoryAtStart(t *testing.T, s *suite.Store) {
 	await(t, s, no(data[3].Address+" cannot read objects/04,"), "status")
 	suite.AwaitLine(t, data[4].LogFile(), ".*cannot list objects/.*")
 
+	// A shard may be rebuilt elsewhere first, and then copied home. The first copy stays, because a
+	// data service removes nothing soon after its start.
 	suite.Eventually(t, suite.MaintenanceTimeout, func() error {
-		if files := s.ShardFiles(objects["80"]); files != missing {
-			return fmt.Errorf("the shards are not repaired at home: %q", files)
+		for _, file := range atHome {
+			if _, err := os.Stat(file); err != nil {
+				return fmt.Errorf("a shard is not repaired at home: %w", err)
+			}
 		}
 		return nil
 	})
