@@ -355,17 +355,37 @@ func (j journaled) destroy(p pointer) {
 	}
 }
 
+// putInOwnSegments stores the bodies as the versions of a new key, and returns the only segment of each. A write that
+// overlaps a round of the journal is in two segments, so then it begins again with another key.
+func (j journaled) putInOwnSegments(b *s3.Bucket, bodies ...string) (key string, segments []pointer) {
+	suite.Eventually(j.t, suite.MaintenanceTimeout, func() error {
+		key = suite.NewName()
+		segments = nil
+		j.sync()
+		last := j.pointer()
+
+		for _, body := range bodies {
+			b.Owner(j.t, 0).Want(j.t, "200", "PUT /"+key, body)
+			j.sync()
+
+			newest := j.pointer()
+			if added := newest.Number - last.Number; added != 1 {
+				return fmt.Errorf("one write has added %d segments", added)
+			}
+			segments = append(segments, newest)
+			last = newest
+		}
+		return nil
+	})
+	return key, segments
+}
+
 // segmentsAreLost destroys the newest segment and one in the middle. They must not hide the others.
 func segmentsAreLost(t *testing.T, s *suite.Store) {
 	j := journaled{s.Maintained(t), t}
 	b := s3.NewVersionedBucket(t, j.Store)
-	j.AwaitSix(t) // or a change of the map would get a segment of its own
-	var segments []pointer
-	for _, body := range []string{"first", "lost", "third", "lost too"} {
-		b.Owner(t, 0).Want(t, "200", "PUT /key", body)
-		j.sync()
-		segments = append(segments, j.pointer())
-	}
+	j.AwaitSix(t)
+	key, segments := j.putInOwnSegments(b, "first", "lost", "third", "lost too")
 	require.NoError(t, j.Cluster.Maintenance.Whole().Stop())
 	j.destroy(segments[1])
 	j.destroy(segments[3])
@@ -375,8 +395,8 @@ func segmentsAreLost(t *testing.T, s *suite.Store) {
 	require.Len(t, r.Unreadable, 2)
 	j.awaitRefusal(b)
 	require.Equal(t, 1, j.recover("--accept-loss").Gaps)
-	b.RequireBody(t, "key", "third")
-	require.Equal(t, "4", s3.NumberOf(s3.IDOf(b.Owner(t, 1).Want(t, "200", "PUT /key", "new"))))
+	b.RequireBody(t, key, "third")
+	require.Equal(t, "4", s3.NumberOf(s3.IDOf(b.Owner(t, 1).Want(t, "200", "PUT /"+key, "new"))))
 	require.NoError(t, j.Cluster.Maintenance.Whole().Resume())
 	j.sync()
 }
