@@ -194,7 +194,8 @@ func restThenLostPartition(t *testing.T, given *suite.Store) {
 
 	s.rest()
 	end := s.breakDirectory(filepath.Dir(s.ShardFile(disk.Root, s.body, 0)))
-	s.Send(t, http.MethodGet, "http://"+disk.Address+"/locate/"+strings.Repeat("0", 64), nil)
+	located := s.Send(t, http.MethodGet, disk.URL()+"/locate/"+strings.Repeat("0", 64), nil)
+	require.Equal(t, http.StatusOK, located.Status)
 	s.within(downTime, "the loss of a partition", isCounted(1))
 
 	time.Sleep(silentTime)
