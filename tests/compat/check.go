@@ -66,6 +66,7 @@ func takeOver(t *testing.T, parent *suite.Store, saved string) {
 	s := start(t, parent, unzip(t, filepath.Join(saved, "disks.zip")))
 	require.True(t, s.Cluster.StartedLost())
 
+	s.confirmDate()
 	s.staggerHeartbeats()
 	s.recover()
 	s.requireAsSaved(r)
@@ -158,6 +159,15 @@ func (s store) staggerHeartbeats() {
 	time.Sleep(500 * time.Millisecond)
 	require.NoError(s.t, p.Start())
 	time.Sleep(2 * time.Second)
+}
+
+// confirmDate tells the store that it was really off since its release. After a day off, it is not
+// healthy without that. The command may need a second try at midnight.
+func (s store) confirmDate() {
+	suite.Eventually(s.t, suite.MaintenanceTimeout, func() error {
+		_, err := s.tryAdmin("confirm-date", time.Now().Format(time.DateOnly))
+		return err
+	})
 }
 
 // recover rebuilds the metadata from the journal, and waits until the store uses it.

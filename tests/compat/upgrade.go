@@ -30,6 +30,7 @@ func upgrade(t *testing.T, parent *suite.Store, saved string) {
 
 	s := start(t, parent, unzip(t, filepath.Join(saved, "disks.zip")), elasticsearch)
 	require.False(t, s.Cluster.StartedLost(), "the upgraded store asks for a recovery")
+	s.confirmDate()
 	s.requireAsSaved(r)
 
 	// Whatever the collector does not understand is gone afterwards, or unexpected.

@@ -114,6 +114,7 @@ func (s *store) storeSample() {
 func (s *store) requireSample(saved string) {
 	t, ctx := s.t, s.t.Context()
 	s.start()
+	s.confirmDate()
 	c := s.client()
 
 	versions := c.versions()
@@ -145,6 +146,15 @@ func (s *store) requireSample(saved string) {
 	c.requireObject("later", 20_000)
 	s.awaitHealthy()
 	s.stop()
+}
+
+// confirmDate tells the store that it was really off since its release. After a day off, it is not
+// healthy without that. The command may need a second try at midnight.
+func (s *store) confirmDate() {
+	await(s.t, "a confirmed date", func() bool {
+		_, code := s.tryAdmin("confirm-date", time.Now().Format(time.DateOnly))
+		return code == 0
+	})
 }
 
 func (c client) requireLock() {
