@@ -29,7 +29,7 @@ const (
 	// countSpacing keeps a large store from being counted all the time: unless something changes,
 	// the next count waits this many times as long as the last one took.
 	countSpacing = 10
-	// healthySpacing is how many times longer that wait is if no blob has a problem.
+	// healthySpacing is how many times longer that wait becomes if no blob has a problem.
 	healthySpacing = 12
 )
 
@@ -84,10 +84,14 @@ func New(cfg Config, parts Parts, log *slog.Logger) *Repairer {
 // Run makes passes until ctx is done: every few minutes, and immediately after a change or a scan.
 // The end of a pause or of a recovery also starts one.
 func (r *Repairer) Run(ctx context.Context) {
+	var waited time.Duration
 	for ctx.Err() == nil {
 		scansBefore := r.parts.State.Get().Scans
 		err := r.RunOnce(ctx)
-		r.awaitNextPass(ctx, r.idleWait(), scansBefore, err)
+
+		ended := time.Now()
+		r.awaitNextPass(ctx, r.idleWait(waited), scansBefore, err)
+		waited = time.Since(ended)
 	}
 }
 
@@ -121,12 +125,16 @@ func (r *Repairer) noteStopped(ctx context.Context, err error) {
 }
 
 // idleWait returns the time until the next pass, if the last one has left nothing that it could do.
-func (r *Repairer) idleWait() time.Duration {
+// waited is the time between the last two.
+func (r *Repairer) idleWait(waited time.Duration) time.Duration {
 	wait := max(retryPause, countSpacing*r.countTook)
 	if len(r.parts.State.Get().Problems) > 0 {
 		return wait // look again soon: a disk may get space
 	}
-	return healthySpacing * wait
+
+	// A long count may mean a slow moment, and not a large store. So the wait at most doubles.
+	limit := max(wait, healthySpacing*retryPause, 2*waited)
+	return min(healthySpacing*wait, limit)
 }
 
 // regularSpacing returns the time between two counts while jobs are running and nothing else

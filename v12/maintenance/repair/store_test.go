@@ -37,6 +37,8 @@ const (
 	fileSize = 1000
 	testRate = 1 << 20
 
+	slowCount = 5 * time.Second
+
 	// What a file of the fake store contains.
 	intact        = "intact"
 	corrupt       = "corrupt" // a checksum is wrong
@@ -58,6 +60,7 @@ type fakeStore struct {
 	isOrphan  bool
 	memberMap *placement.Map
 	changed   fresh.Signal // of the heartbeats
+	slowUntil time.Time    // until then, each count takes slowCount
 
 	mu          sync.Mutex
 	files       map[status.File]string
@@ -337,7 +340,12 @@ func (r fakeReader) Damaged() bool { return r.count(corrupt) > 0 }
 
 func (r fakeReader) Close() { r.store.openReaders-- }
 
-func (s *fakeStore) Refresh(context.Context) error { return s.request("refresh") }
+func (s *fakeStore) Refresh(context.Context) error {
+	if time.Now().Before(s.slowUntil) {
+		time.Sleep(slowCount)
+	}
+	return s.request("refresh")
+}
 
 func (s *fakeStore) Referenced(context.Context, []hash.Hash) (es.BlobSet, error) {
 	return es.BlobSet{s.hash: {}}, s.request("search")

@@ -40,7 +40,7 @@ func TestDegradedWrites(t *testing.T) {
 		s.api.degradedUntil = time.Now().Add(time.Hour)
 		s.repairer.countTook = time.Minute
 		began := time.Now()
-		s.repairer.awaitNextPass(t.Context(), s.repairer.idleWait(), 0, nil)
+		s.repairer.awaitNextPass(t.Context(), s.repairer.idleWait(time.Hour), 0, nil)
 
 		require.WithinDuration(t, began.Add(countSpacing*time.Minute), time.Now(), 2*time.Second)
 		require.True(t, s.repairer.Report(t.Context()).Stale)
