@@ -2,6 +2,7 @@ package repair
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -42,6 +43,31 @@ func TestRemovalWaitsForReaders(t *testing.T) {
 
 		time.Sleep(time.Second)
 		require.EqualValues(t, 1, s.state.Get().Surplus)
+	})
+}
+
+// TestSlowCountDelaysNoRepair fails if a moment of slowness makes a small store rest like a large one.
+func TestSlowCountDelaysNoRepair(t *testing.T) {
+	withStore(t, func(t *testing.T, s *fakeStore) {
+		s.slowUntil = time.Now().Add(slowCount)
+		go s.repairer.Run(t.Context())
+
+		time.Sleep(time.Minute)
+		s.deleteFile(at(2, 2))
+
+		time.Sleep(2 * time.Minute)
+		require.Equal(t, intact, s.content(at(2, 2)))
+	})
+}
+
+func TestSlowCountsBecomeRare(t *testing.T) {
+	withStore(t, func(t *testing.T, s *fakeStore) {
+		s.slowUntil = time.Now().Add(time.Hour)
+		go s.repairer.Run(t.Context())
+
+		time.Sleep(time.Hour)
+		synctest.Wait()
+		require.Len(t, s.requestsTo("refresh"), 8) // after waits of 2, 4, 8, and then 10 minutes
 	})
 }
 

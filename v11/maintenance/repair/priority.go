@@ -63,7 +63,8 @@ func (r *Repairer) doMoves(ctx context.Context, cluster *clusterState, moves []*
 func (r *Repairer) awaitRepairs(ctx context.Context) (*clusterState, []*job) {
 	var countErr error
 	for {
-		r.awaitNextPass(ctx, r.parts.State.Get().Scans, countErr)
+		wait := r.idleWait(r.cfg.MaxInterval) // the moves need no further count, so wait in full
+		r.awaitNextPass(ctx, wait, r.parts.State.Get().Scans, countErr)
 		if ctx.Err() != nil {
 			return nil, nil
 		}

@@ -25,7 +25,7 @@ const (
 	// countSpacing keeps a large store from being counted all the time: unless something changes,
 	// the next count waits this many times as long as the last one took.
 	countSpacing = 10
-	// healthySpacing is how many times longer that wait is if no blob has a problem.
+	// healthySpacing is how many times longer that wait becomes if no blob has a problem.
 	healthySpacing = 12
 )
 
@@ -68,10 +68,14 @@ func New(cfg Config, parts Parts, log *slog.Logger) *Repairer {
 
 // Run makes passes until ctx is done: every few minutes, and immediately after a change or a scan.
 func (r *Repairer) Run(ctx context.Context) {
+	var waited time.Duration
 	for ctx.Err() == nil {
 		scansBefore := r.parts.State.Get().Scans
 		err := r.RunOnce(ctx)
-		r.awaitNextPass(ctx, scansBefore, err)
+
+		ended := time.Now()
+		r.awaitNextPass(ctx, r.idleWait(waited), scansBefore, err)
+		waited = time.Since(ended)
 	}
 }
 
@@ -104,14 +108,24 @@ func (r *Repairer) noteStopped(ctx context.Context, err error) {
 	r.parts.State.Update(func(report *status.Report) { report.CountStopped = err.Error() })
 }
 
-// awaitNextPass returns when the next pass is due, or when ctx is done. scansBefore is how many
-// scans had ended before the last pass, and passErr is the result of that pass.
-func (r *Repairer) awaitNextPass(ctx context.Context, scansBefore int64, passErr error) {
-	// With problems, look again soon: a disk may get space, or the wait for a data service that is
-	// down (DEAD_AGE) may end.
+// idleWait returns the time until the next pass, if the last one has left nothing that it could do.
+// waited is the time between the last two.
+func (r *Repairer) idleWait(waited time.Duration) time.Duration {
 	wait := max(retryPause, countSpacing*r.countTook)
-	if passErr == nil && len(r.parts.State.Get().Problems) == 0 {
-		wait *= healthySpacing
+	if len(r.parts.State.Get().Problems) > 0 {
+		return wait // look again soon: a disk may get space, or DEAD_AGE may end
+	}
+
+	// A long count may mean a slow moment, and not a large store. So the wait at most doubles.
+	limit := max(wait, healthySpacing*retryPause, 2*waited)
+	return min(healthySpacing*wait, limit)
+}
+
+// awaitNextPass returns after wait, or earlier if a pass is due or ctx is done. scansBefore is how
+// many scans had ended before the last pass, and passErr is the result of that pass.
+func (r *Repairer) awaitNextPass(ctx context.Context, wait time.Duration, scansBefore int64, passErr error) {
+	if passErr != nil {
+		wait = max(retryPause, countSpacing*r.countTook) // nothing is repaired until a count succeeds
 	}
 	due := time.Now().Add(min(wait, r.cfg.MaxInterval))
 

@@ -33,6 +33,8 @@ const (
 	fileSize = 1000
 	testRate = 1 << 20
 
+	slowCount = 5 * time.Second
+
 	// What a file of the fake store contains.
 	intact        = "intact"
 	corrupt       = "corrupt" // a checksum is wrong
@@ -52,6 +54,7 @@ type fakeStore struct {
 	hash      hash.Hash
 	isOrphan  bool
 	memberMap *placement.Map
+	slowUntil time.Time // until then, each count takes slowCount
 
 	mu          sync.Mutex
 	files       map[status.File]string
@@ -301,7 +304,12 @@ func (r fakeReader) Damaged() bool { return r.count(corrupt) > 0 }
 
 func (r fakeReader) Close() { r.store.openReaders-- }
 
-func (s *fakeStore) Refresh(context.Context) error { return s.request("refresh") }
+func (s *fakeStore) Refresh(context.Context) error {
+	if time.Now().Before(s.slowUntil) {
+		time.Sleep(slowCount)
+	}
+	return s.request("refresh")
+}
 
 func (s *fakeStore) EachBlob(_ context.Context, _, _ string, do func(es.Blob) error) error {
 	if err := s.request("search"); err != nil {
