@@ -62,8 +62,9 @@ func (s shape) writeDocuments(w io.Writer, i int) {
 	switch {
 	case s == shapeDeleted:
 		for version := 1; version <= 2; version++ {
+			added := firstAdded + int64(i*version)
 			printTo(w, createLine, name, version)
-			printTo(w, `{"version":%d,"removed":true,"added":%d}`+"\n", version, firstAdded+int64(i*version))
+			printTo(w, `{"version":%d,"removed":true,"added":%d,"removedTime":%d}`+"\n", version, added, added+1)
 		}
 
 	case s != shapePieces:
